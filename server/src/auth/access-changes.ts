@@ -1,19 +1,28 @@
+// Serializes the requests that change who may do what, so that each one is checked against the result of the previous
+// one.
+
 import { setImmediate } from "node:timers/promises";
 import { type Clock, FairQueue, sleep } from "@corvo/protocol";
 import { type Call, OpenLimit, rejected } from "@corvo/transport";
 import { limitNames, principalOf } from "./principal.js";
 
-/** One key may have a third of them. */
+/** The maximum number of changes that may wait for their turn. A single key may use a third of this limit. */
 const waitingMax = 6000;
-/** After a change for which all open calls were checked, the next one waits 1 ms for so many of them. */
+/**
+ * A change can cause all open calls to be checked again. The next change then waits 1 ms for every `callsPerMs` of
+ * those calls.
+ */
 const callsPerMs = 2000;
 
 type Change = () => Promise<unknown>;
 
 /**
  * Runs changes of keys, roles, namespaces and single sign-on one at a time, from their checks to their commit. Checks
- * read the applied state, so a change would otherwise undo one that is on its way, such as the revocation of its caller.
- * Namespaces take turns, and within them credentials. The admins of the server have a turn of their own and no limit.
+ * read the applied state, so a change could otherwise undo another that is still in flight, such as the revocation of
+ * its own caller.
+ *
+ * Namespaces take turns, and so do the credentials within a namespace. The server's admins have their own turn and no
+ * limit.
  */
 export class AccessChanges {
   private readonly limit = new OpenLimit(
@@ -22,7 +31,9 @@ export class AccessChanges {
     limitNames(undefined),
     "OVERLOADED",
   );
-  /** Has the queue of a namespace once for each change in it. */
+  /**
+   * Decides which namespace goes next. It contains a namespace's queue once for each change that waits in that queue.
+   */
   private readonly turns = new FairQueue<FairQueue<Change>>();
   private readonly queues = new Map<string, FairQueue<Change>>();
   private running = false;
@@ -30,7 +41,7 @@ export class AccessChanges {
 
   constructor(private readonly clock: Clock) {}
 
-  /** Rejects at once if the caller leaves before its turn. */
+  /** Runs a change when it is the caller's turn. The promise rejects at once if the caller disconnects before that. */
   run<T>(call: Pick<Call, "principal" | "peer" | "onAbort">, change: () => Promise<T>): Promise<T> {
     const who = principalOf(call as Call);
     const tenant = who === undefined || who.overAll ? "" : who.namespace;
@@ -52,7 +63,7 @@ export class AccessChanges {
     });
   }
 
-  /** A change has caused so many open calls to be checked. */
+  /** Records how many open calls the current change has caused to be checked, which delays the next change. */
   checked(calls: number): void {
     this.checkedCalls = calls;
   }

@@ -10,10 +10,12 @@ import type { Principal } from "./principal.js";
 
 const textMax = 1024;
 
-/** Takes records also on a node that does not lead shard 0, which has the audit log. */
+/**
+ * Where audit records are sent. It accepts them even on a node that does not lead shard 0, which stores the audit log.
+ */
 export type AuditTarget = Pick<CommandRelay, "call" | "hasLeader">;
 
-/** Adds records to the audit log. Records of one turn of the event loop share a log entry. */
+/** Adds records to the audit log. Records that are added in the same turn of the event loop share a log entry. */
 export class AuditLog {
   constructor(
     private readonly target: AuditTarget,
@@ -22,8 +24,8 @@ export class AuditLog {
   ) {}
 
   /**
-   * Resolves when the record is on disk, or cannot be written: a change is not undone because its record is missing. Without a
-   * leader it resolves at once, and the record waits for one.
+   * Adds a record, and resolves when it is on disk or has failed. A failure is only logged, because the change itself
+   * has already happened. If there is no leader, the promise resolves at once and the record is written later.
    */
   add(
     principal: Principal,

@@ -1,3 +1,6 @@
+// Wraps the handlers of methods with the access checks that can be made only after a request or a stream's message has
+// been read.
+
 import type { DescField, DescMethod } from "@bufbuild/protobuf";
 import { JobService, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { DeclareSchedulesRequestSchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
@@ -19,10 +22,11 @@ import type { Directory } from "./key-directory.js";
 import { type Identity, type Principal, principalOf } from "./principal.js";
 import { countOf } from "./wire.js";
 
+/** The parts of `Guard` that these checks use. */
 interface Checks {
   directory: Directory;
   limits: CallLimits;
-  /** Why a caller that was allowed before may not do it any more. */
+  /** Returns the error for a caller who has lost access since it was admitted, or undefined if it still has access. */
   lost(principal: Principal, access: Access): RpcError | undefined;
   /** Logs that the caller lacks the permission of this rule, and returns the error. */
   denyPart(call: Call, access: Access): RpcError;
@@ -30,10 +34,11 @@ interface Checks {
 }
 
 /**
- * Adds the checks that need the content of a request: the rate limit of batches, and each message of an open stream.
- * `Guard.authenticate` has done all others before the request was read. A caller can take an hour to send it, so
- * the access is checked again: a revoked key must not create another one. The checks read bytes, because batches and
- * frames are served by the native path.
+ * Adds the checks that depend on a request's content, such as the rate limit of a batch and the permissions for each
+ * message of a stream. `Guard.authenticate` has made all other checks before the request was read.
+ *
+ * A caller can take an hour to send its request, so its access is checked again here. Otherwise a revoked key could
+ * still create another key. The checks work on bytes, because the hot methods never decode their messages.
  */
 export function authorizeMessages(access: Access, handler: Handler, checks: Checks): Handler {
   if (access.caller === Caller.anybody) return handler;
@@ -50,7 +55,7 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
         checkAgain(call);
         const principal = principalOf(call);
         if (principal?.session === undefined) return handler.handle(call, request, out);
-        // A sign-out ends only the calls that are watched.
+        // Signing out ends only the calls that are being watched, so a session's stream must be watched.
         const served = handler.handle(call, request, out);
         return served.finally(checks.watch(principal, access, (why) => out.end(why)));
       },
@@ -70,8 +75,8 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
 }
 
 /**
- * A batch costs as much as the calls that it replaces. The request is not validated yet, so its cost is capped: a fetch
- * with an absurd count must not block its key for days.
+ * Charges a batch as much of the rate limit as the calls that it replaces. The request has not been validated yet, so
+ * the cost is capped. Otherwise a fetch with an absurd count could block its key for days.
  */
 function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: CallLimits): UnaryHandler {
   const count = countOf(cost);
@@ -89,7 +94,7 @@ function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: Cal
   };
 }
 
-/** Access can end while a stream is open. */
+/** Checks access for each message of a stream, because a caller can lose access while the stream is open. */
 function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHandler {
   return {
     kind: "bidi",
@@ -121,9 +126,9 @@ const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions
 const guardedFields = [
   { field: StepRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
   { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
-  // Like a revision, this can leave a job with records that contradict each other, such as two different amounts.
+  // Like `revise`, `keep_steps` can leave a job with records that contradict each other, such as two different amounts.
   { field: RetryJobRequestSchema.field.keepSteps, needs: JobService.method.approveJob },
-  // This can charge a second time although the first charge was not refunded.
+  // A forced retry can repeat a step, such as a payment, whose first effect was never undone.
   { field: RetryJobRequestSchema.field.force, needs: JobService.method.approveJob },
   { field: DeclareSchedulesRequestSchema.field.takeOver, needs: ScheduleService.method.putSchedule },
 ].map(({ field, needs }) => ({ message: field.parent, count: countOf(field), access: accessTo(needs) }));
@@ -135,14 +140,19 @@ const workerParts = [
   { count: countOf(LifecycleStreamRequestSchema.field.watchLeases), access: accessTo(WorkerService.method.fetchBatch) },
 ];
 
-/** Returns the rule of a method. Each part of a frame needs the permission of the call that it replaces. */
+/**
+ * Returns a method's access rule. Each part of a lifecycle frame needs the permission of the method that it replaces.
+ */
 export function ruleOfMethod(method: DescMethod): Access {
   if (method !== WorkerService.method.streamLifecycle) return accessTo(method);
   const parts = [...workerParts.map(({ access }) => access), accessTo(WorkerService.method.enqueue)];
   return { ...accessTo(method), parts };
 }
 
-/** The rule that the acks or the fetch of a frame violate. Enqueues are rejected one by one, in `rejectsJobsOf`. */
+/**
+ * Returns the access rule that a frame's acks or fetch violate, if any. Its enqueues are checked separately, in
+ * `rejectsJobsOf`.
+ */
 function missingPart(identity: Identity, { parts }: Access, request: Uint8Array): Access | undefined {
   if (parts === undefined) return undefined;
   return workerParts.find(({ count, access }) => !identity.may(access) && count(request) !== 0)?.access;

@@ -1,3 +1,5 @@
+// Decides which rate limit applies to a call, and counts the call against it.
+
 import type { BlockList } from "node:net";
 import type { Clock } from "@corvo/protocol";
 import type { RpcError } from "@corvo/transport";
@@ -11,11 +13,14 @@ export interface CallLimitOptions {
   clock: Clock;
   /** The server's limits. Unless they are enabled, they only supply the values that a namespace's own limits leave out. */
   limits: Limits & { enabled: boolean };
-  /** Proxies whose X-Forwarded-For is accepted. Undefined: none. */
+  /** The proxies whose `X-Forwarded-For` header is trusted. By default, none is. */
   trustedProxies?: BlockList;
 }
 
-/** The rate limit of each credential. There is none unless the server's flags or the credential's namespace set one. */
+/**
+ * Enforces a rate limit for each credential. There is no limit unless the server's flags or the credential's namespace
+ * set one.
+ */
 export class CallLimits {
   private readonly limiter = new RateLimiter(() => this.options.clock.monotonicMs());
 
@@ -24,7 +29,10 @@ export class CallLimits {
     private readonly options: CallLimitOptions,
   ) {}
 
-  /** Counts a call. Undefined: it is allowed. `isDenied`: the call writes a log line, so it is limited even if limits are off. */
+  /**
+   * Counts a call, and returns an error if it exceeds the limit. Set `isDenied` for a call that lacks a permission.
+   * Such a call writes a log line, so it is limited even if rate limits are off.
+   */
   spend(
     { identity, overAll, token }: Principal,
     { action }: HttpAccess,
@@ -40,7 +48,7 @@ export class CallLimits {
       const client = clientNetwork(clientAddress(header, peer, trustedProxies));
       return this.limiter.spend(`peer ${client}`, kind, cost, limits);
     }
-    // Operators set the limits of namespaces, and must not lock out the admins who can undo that.
+    // Admins of the whole server are exempt from a namespace's limits, so that an operator cannot lock them out.
     const own = overAll ? undefined : this.directory.limitsOf(identity.namespace);
     if (!limits.enabled && !isDenied && !setsLimit(own, kind)) return undefined;
     // A key's job tokens share a limit of their own, so that browsers cannot use up the application's.

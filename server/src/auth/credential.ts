@@ -1,14 +1,16 @@
+// Extracts the API key, token or session cookie from a request's headers.
+
 import type { NodeRequest as IncomingMessage } from "@corvo/transport";
 import { otherOrigin } from "./page-origin.js";
 
-/** Cookie of browsers that have signed in. */
+/** The name of the cookie that holds a signed-in browser's session. */
 export const sessionCookie = "corvo_session";
-/** Cookie of browsers that are about to sign in with the identity provider. */
+/** The name of the cookie that holds the state of a sign-in while the browser is at the identity provider. */
 export const signInCookie = "corvo_sign_in";
 
 /**
- * spec/rest.md §2.1: the first credential that is not empty. Browsers send cookies with requests of any page, so a
- * cookie counts only for pages of this server.
+ * Returns the first non-empty credential from `X-API-Key`, a bearer token and the `corvo_api_key` cookie, in that
+ * order. Browsers attach cookies to requests from any site, so the cookie counts only for this server's own pages.
  */
 export function credentialOf(header: (name: string) => string | undefined): string {
   const key = header("x-api-key");
@@ -20,14 +22,14 @@ export function credentialOf(header: (name: string) => string | undefined): stri
 }
 
 /**
- * The session of a browser. Empty: none, or the request may come from a page of another site: those cannot send the
- * header of Connect.
+ * Returns a browser's session cookie, or an empty string if there is none. The cookie counts only together with the
+ * `Connect-Protocol-Version` header, which pages of other sites cannot send.
  */
 export function sessionOf(header: (name: string) => string | undefined): string {
   return header("connect-protocol-version") === undefined ? "" : cookieOf(header, sessionCookie);
 }
 
-/** Empty: there is no such cookie, or the request comes from a page of another site. */
+/** Returns a cookie's value, or an empty string if it is missing or the request comes from another site's page. */
 export function cookieOf(header: (name: string) => string | undefined, name: string): string {
   const cookies = header("cookie");
   if (cookies === undefined || otherOrigin(header) !== undefined) return "";
@@ -38,9 +40,9 @@ export function cookieOf(header: (name: string) => string | undefined, name: str
   return "";
 }
 
-/** True if a credential has the form of a signed JWT. API keys and passwords do not. */
+/** Reports whether a credential has the form of a signed JWT. */
 export function isJwt(credential: string): boolean {
-  // Its header starts with `{`, then a quote or white space.
+  // The pattern matches the Base64 of a JSON header, which starts with `{` and then a quote or white space.
   return /^e(?:y[AJ]|w[0ko])[\w-]+\.[\w-]+\.[\w-]+$/.test(credential);
 }
 

@@ -1,3 +1,5 @@
+// Prevents privilege escalation through the methods that manage keys, roles and single sign-on.
+
 import { scopeWithin } from "@corvo/protocol";
 import { rejected } from "@corvo/transport";
 import { readGrant } from "../config/sso-settings.js";
@@ -12,13 +14,13 @@ import type { SingleSignOn } from "./single-sign-on.js";
 interface Reach {
   namespace: string;
   queueScope: string;
-  /** Unix milliseconds; 0: never. */
+  /** When the key expires, in Unix milliseconds, or 0 if it never does. */
   expiresAtMs: number;
 }
 
 /**
- * Checks that callers grant only what they have: no other methods, queues or namespaces, and no longer time. Every
- * method that gives rights to a key uses it.
+ * Checks that callers grant only the access that they have themselves: the same methods, queues and namespaces, and for
+ * no longer than their own key lasts. Every method that gives access to a key or a user goes through this class.
  */
 export class Granting {
   constructor(
@@ -34,11 +36,11 @@ export class Granting {
   /** Throws if one of the roles has permissions that the caller does not have. */
   roles({ identity }: Principal, roles: readonly string[]): void {
     if (identity.role === "admin") return;
-    // An admin may also choose namespaces, which is not visible in the list of methods.
+    // An admin can also select other namespaces, which a comparison of permissions would not reveal.
     if (roles.includes("admin")) throw forbidden('Only an admin can grant the role "admin".');
     const known = this.directory.roles;
     const missing = roles.find((role) => !isBuiltIn(role) && !known.has(role));
-    // The role could get permissions later, from another caller.
+    // An unknown role is rejected, because another caller could later create it with more permissions.
     if (missing !== undefined) throw rejected("NOT_FOUND", `role "${missing}" not found`, { field: "role" });
     const custom = roles.flatMap((role) => known.get(role)?.role ?? []);
     this.methods(identity, (access) => allows(access, roles, custom));
@@ -52,7 +54,7 @@ export class Granting {
       throw forbidden(
         "The field `queue_scope` includes queues that your own API key cannot access. List only queues that your key can access.",
       );
-    // People stay after their token has ended.
+    // A single sign-on user keeps access after the current token expires, so that expiry does not limit the key.
     const expiresAtMs = who.identity.credential === "sso" ? 0 : who.identity.expiresAtMs;
     if (expiresAtMs !== 0 && (key.expiresAtMs === 0 || key.expiresAtMs > expiresAtMs))
       throw forbidden(
@@ -61,8 +63,9 @@ export class Granting {
   }
 
   /**
-   * Throws if a custom role would have permissions that the caller does not have, or would extend the rights of keys
-   * or people with more access than the caller, or if other namespaces have it: each change ends their open calls.
+   * Throws unless the caller may give a custom role the `wanted` permissions. The caller must have those permissions
+   * itself, and may not add any for keys or users with more access than its own. It also may not change a role that
+   * other namespaces use, because every change ends their open calls.
    */
   permissions(who: Principal, role: string, wanted: CustomRole): void {
     if (who.overAll && who.identity.expiresAtMs === 0) return;
@@ -78,7 +81,7 @@ export class Granting {
     for (const grant of this.grants()) if (readGrant(grant).role === role) this.people(who, grant);
   }
 
-  /** Throws if a custom role that is deleted or changed is used in a namespace that is not the caller's. */
+  /** Throws if the caller may not change or delete a custom role, because another namespace uses it. */
   withdraw(who: Principal, role: string): void {
     if (this.lockedRoles(who).has(role))
       throw forbidden(
@@ -86,7 +89,9 @@ export class Granting {
       );
   }
 
-  /** The roles that the caller may not change or delete, because keys or people of other namespaces have them. */
+  /**
+   * Returns the roles that the caller may not change or delete, because keys or users of other namespaces have them.
+   */
   lockedRoles(who: Principal): Set<string> {
     const locked = new Set<string>();
     if (who.overAll) return locked;
@@ -103,13 +108,16 @@ export class Granting {
     return [...this.directory.identities()].filter((key) => key.role === role || key.roles.includes(role));
   }
 
-  /** How the settings of single sign-on give people roles. */
+  /** Returns every role that the single sign-on settings give to users, in the form `role` or `role@namespace`. */
   private grants(): string[] {
     const { groupRoles, defaultRole } = this.sso.settings;
     return [...Object.values(groupRoles).flat(), defaultRole].filter((grant) => grant !== "");
   }
 
-  /** Throws if people with a role of single sign-on have more access than the caller. Without `@`, it applies in any namespace. */
+  /**
+   * Throws if a single sign-on grant gives users more access than the caller has. A grant without `@namespace` applies
+   * in every namespace.
+   */
   people(who: Principal, grant: string): void {
     const { namespace } = readGrant(grant);
     if (namespace === undefined && !who.overAll)
@@ -119,6 +127,7 @@ export class Granting {
     this.reach(who, { namespace: namespace ?? who.namespace, queueScope: "", expiresAtMs: 0 });
   }
 
+  /** Throws if `granted` allows a method that the identity itself may not call. */
   private methods(identity: Identity, granted: (access: HttpAccess) => boolean): void {
     const tooMuch = this.accesses().find((access) => granted(access) && !identity.may(access));
     if (tooMuch !== undefined)

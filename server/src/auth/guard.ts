@@ -1,3 +1,6 @@
+// The entry point for authentication and authorization. `Guard` owns the other parts of this folder, and every request
+// passes through it.
+
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { Engine } from "@corvo/engine";
 import { type Access, type Call, Caller, methodPath, type Route, RpcError } from "@corvo/transport";
@@ -40,15 +43,18 @@ export interface GuardOptions extends CallLimitOptions {
   auditTo: AuditTarget;
   adminPassword: string;
   sso: SsoSettings;
-  /** When these flags were last changed, in Unix milliseconds. */
+  /** When the flags in `sso` were last changed, in Unix milliseconds. */
   ssoSinceMs: number;
-  /** See `signingKeysOf`. */
+  /** The keys that sign sessions and job tokens, as returned by `signingKeysOf`. */
   signingKeys: readonly Uint8Array[];
-  /** Decides which requests are accepted while no credential exists. Undefined: all. */
+  /** Decides which requests are accepted while authentication is off. Without it, all requests are. */
   protectedMode?: ProtectedMode;
-  /** Reports whether this node may have missed the revocation of a caller while the data of its call went on changing. */
+  /**
+   * Reports whether this node may have missed the revocation of a caller, while the data that the caller reads has kept
+   * changing.
+   */
   mayBeRevoked?: (principal: Principal, access: HttpAccess | undefined) => boolean;
-  /** Unix milliseconds. */
+  /** Returns the current time in Unix milliseconds. */
   nowMs: () => number;
   onError: (cause: unknown, where: string) => void;
   /** Called when a client is blocked because of too many wrong credentials. */
@@ -60,7 +66,7 @@ export interface GuardOptions extends CallLimitOptions {
   onDenied?: (principal: Principal, what: string, why: string) => void;
 }
 
-/** A request whose caller is known. */
+/** A request whose caller has been authenticated but not yet authorized. */
 interface Attempt {
   header: (name: string) => string | undefined;
   peer: string;
@@ -69,9 +75,9 @@ interface Attempt {
 }
 
 /**
- * Decides for all protocols who may do what. `authenticate` checks credential, role and rate limit before a request is
- * read. `authorizeMessages` checks what depends on the request. The engine decides which queues and jobs a caller
- * reaches (`packages/engine/src/core/resolve.ts`).
+ * Decides who may do what, for all protocols. `authenticate` checks the credential, the role and the rate limit before
+ * a request is read. `authorizeMessages` checks what depends on the request's content. The engine decides which queues
+ * and jobs a caller can access (`packages/engine/src/core/resolve.ts`).
  */
 export class Guard {
   readonly directory: Directory;
@@ -83,13 +89,16 @@ export class Guard {
   readonly audit: AuditLog;
   readonly granting: Granting;
   readonly limits: CallLimits;
-  /** New keys whose text their makers have chosen, by namespace. */
+  /**
+   * Limits, for each namespace, the requests that could be used to guess a key, such as creating one with a chosen
+   * secret.
+   */
   readonly chosenKeys = new RateLimiter(() => this.options.clock.monotonicMs());
   readonly changes: AccessChanges;
   readonly watched = new WatchedCalls((principal, access) => this.denial(principal, access));
   /** Calls of a streaming method that, like unary calls, get their response even if the caller loses access meanwhile. */
   readonly finishing = new WeakSet<object>();
-  /** By the path of the method. */
+  /** The access rule of each method, by the method's path. */
   private readonly rules = new Map<string, Access>();
   private readonly wrongCredentials: WrongCredentials;
   private readonly rulesOfMethods = new Map<DescMethod, Access>();
@@ -120,7 +129,10 @@ export class Guard {
     );
   }
 
-  /** Returns the principal, or the error. Only a token of the identity provider that is new to this node takes time. */
+  /**
+   * Returns the caller of an RPC, or the error to send. It returns a promise only for an identity provider's token that
+   * this node has not verified yet.
+   */
   readonly authenticate = (
     header: (name: string) => string | undefined,
     path: string,
@@ -128,19 +140,19 @@ export class Guard {
     call?: Call,
   ): Principal | RpcError | Promise<Principal | RpcError> => {
     const access = this.rules.get(path);
-    // Health and reflection have no rule and contain no secrets.
+    // The health and reflection services have no access rule, and reveal no secrets.
     if (access === undefined || access.caller === Caller.anybody) return this.anonymous;
     return this.admit(header, peer, access, call);
   };
 
-  /** Same for requests other than RPC. Without a rule, only the credential is checked. */
+  /** Authenticates a request and checks it against an access rule. Without a rule, it checks only the credential. */
   admit(
     header: (name: string) => string | undefined,
     peer: string,
     access: HttpAccess | undefined,
     call?: Call,
   ): Principal | RpcError | Promise<Principal | RpcError> {
-    // The signatures of a blocked client are not checked.
+    // The tokens of a blocked client are not verified.
     const signedIn = this.sso.isOn && !this.blocked(header, peer) ? this.sso.find(header, peer) : undefined;
     return signedIn instanceof Promise
       ? signedIn.then((settled) => this.decide(header, peer, access, call, settled))
@@ -148,8 +160,9 @@ export class Guard {
   }
 
   /**
-   * Returns the caller of a request if it would be admitted, to find the shard of its namespace. It spends no rate limit and
-   * logs nothing, but it counts a guessed credential. `path` is that of a method or of an event stream.
+   * Returns the caller of a request if it would be admitted, so that the request can be routed to its namespace's
+   * shard. This spends no rate limit and logs no denial, but a wrong credential still counts as a guess. `path` is the
+   * path of a method or of an event stream.
    */
   peek(
     header: (name: string) => string | undefined,
@@ -217,7 +230,10 @@ export class Guard {
     return this.limits.spend(principal, access, 1, header, peer) ?? principal;
   }
 
-  /** A denied call is logged, so it counts whatever its method is. */
+  /**
+   * Logs a denied call and returns its error. Because of the log line, the call counts against the rate limit for any
+   * method.
+   */
   private deny(principal: Principal, refusal: RpcError, { header, peer, access, call }: Attempt): RpcError {
     const limited = this.limits.spend(principal, access, 1, header, peer, true);
     if (limited !== undefined) return limited;
@@ -225,7 +241,10 @@ export class Guard {
     return refusal;
   }
 
-  /** Rejects a part of a message whose rule the caller's roles do not allow. It is logged and counted like a denied call. */
+  /**
+   * Returns the error for a part of a message that the caller's roles do not allow. It is logged and counted like a
+   * denied call.
+   */
   denyPart(call: Call, access: HttpAccess): RpcError {
     const header = (name: string) => call.header(name);
     return this.deny(principalOf(call)!, lacksPermission(access), { header, peer: call.peer, access, call });
@@ -245,13 +264,16 @@ export class Guard {
     const wanted = header("x-corvo-namespace") ?? "";
     const session = credential === "" && signedIn === undefined && !this.directory.open ? sessionOf(header) : "";
     if (session !== "") return this.sessions.find(session, wanted);
-    // A key may look like a token.
+    // An API key can look like a token, so a rejected token is still tried as a key.
     const isUser = signedIn !== undefined && !("refusal" in signedIn && this.directory.isKey(credential));
     const identity = isUser ? this.checkPerson(signedIn, wanted, header, peer) : this.check(credential, header, peer);
     return identity instanceof RpcError ? identity : { identity };
   }
 
-  /** Same as `check` for a token of the identity provider, or the headers of a SAML proxy. */
+  /**
+   * Returns the identity of a single sign-on user, or the reason why the user is rejected. It is the counterpart of
+   * `check`.
+   */
   private checkPerson(
     signedIn: SignedIn,
     wanted: string,
@@ -265,13 +287,13 @@ export class Guard {
     return signedIn.refusal;
   }
 
-  /** The error for a client that has guessed credentials. Undefined: it may try one. */
+  /** Returns an error if the client is blocked for guessing credentials, or undefined if it may try one. */
   blocked(header: (name: string) => string | undefined, peer: string): RpcError | undefined {
     const ms = this.wrongCredentials.blockedMs(clientAddress(header, peer, this.options.trustedProxies));
     return ms > 0 ? blocked(ms) : undefined;
   }
 
-  /** The name under which a caller without a credential shares a limit. */
+  /** Returns the client's network, which identifies a caller without a credential in rate limits. */
   networkOf(call: Call): string {
     return clientNetwork(clientAddress((name) => call.header(name), call.peer, this.options.trustedProxies));
   }
@@ -287,7 +309,7 @@ export class Guard {
     if (isBlocked !== undefined && !generatedKeyPattern.test(credential)) return isBlocked;
     const identity = this.directory.identify(credential);
     if (identity instanceof RpcError) {
-      // An expired key is no attempt to guess, and many workers may use the same one.
+      // An expired key does not count as a guess, because many workers may still be sending it.
       if (credential !== "" && !generatedKeyPattern.test(credential) && !this.directory.isKey(credential))
         this.noteWrong(credential, header, peer);
       return identity;
@@ -296,17 +318,17 @@ export class Guard {
   }
 
   /**
-   * The command line and the SDK require that the namespace exists, because a typing error would look like an empty
-   * namespace or create a new one. Other clients can use a namespace that was never created, as in v0.3. Namespaces can
-   * be created from any namespace.
+   * Reports whether a request must be rejected because its namespace does not exist. The CLI and the SDK ask for this
+   * check, because a typo would otherwise look like an empty namespace or create a new one. Other clients can use a
+   * namespace that was never created, as in Corvo 0.3. The methods that manage namespaces are exempt.
    */
   private unknownNamespace(name: string, header: (name: string) => string | undefined, access: HttpAccess): boolean {
     return Boolean(header(mustExistHeader)) && access.resource !== "namespaces" && !this.directory.knowsNamespace(name);
   }
 
   /**
-   * Same for routes that are not methods: metrics, debugging, server-sent events. Routes have the form of metrics,
-   * without IDs.
+   * Authenticates and authorizes a request to a route that is not an RPC, such as metrics or an event stream. `route`
+   * is the path with placeholders instead of IDs.
    */
   http(
     header: (name: string) => string | undefined,
@@ -317,12 +339,14 @@ export class Guard {
     return access === undefined ? this.anonymous : this.admit(header, peer, access);
   }
 
-  /** Registers an open call. `end` is called when the caller loses access. */
+  /**
+   * Registers an open call, and calls `end` when its caller loses access. Returns a function that unregisters the call.
+   */
   watch(principal: Principal, access: HttpAccess | undefined, end: (why: RpcError) => void): () => void {
     return this.watched.add({ principal, access, end });
   }
 
-  /** Adds authorization to the routes of Corvo. Throws if a method has no rule. */
+  /** Adds authorization to Corvo's own routes. Throws if a method has no access rule. */
   wrap(routes: readonly Route[]): Route[] {
     return routes.map((route) => {
       const access = ruleOfMethod(route.method);
@@ -332,14 +356,14 @@ export class Guard {
     });
   }
 
-  /** Access rules of all methods. */
+  /** Returns the access rules of all methods. */
   accesses(): Access[] {
     return [...this.rules.values()];
   }
 
   /**
-   * Why an open stream must end now. Waiting fetches are `watched`. Other calls check again after each wait; one of
-   * them may have revoked its own key.
+   * Returns the error with which an open stream must end now, if any. Unary calls are never ended here, because one of
+   * them may have revoked its own key. They check access again after each wait, and waiting fetches are in `watched`.
    */
   mustEnd(principal: unknown, method: DescMethod | undefined): RpcError | undefined {
     if (method?.methodKind === "unary" || !(principal instanceof Principal) || principal === this.anonymous)
@@ -347,7 +371,7 @@ export class Guard {
     return this.denial(principal, method && this.rulesOfMethods.get(method));
   }
 
-  /** The rule of the method of a call. */
+  /** Returns the access rule of a call's method. */
   ruleOf({ method }: Call): Access | undefined {
     return this.rulesOfMethods.get(method);
   }
@@ -359,27 +383,33 @@ export class Guard {
     if (refusal !== undefined) throw refusal;
   }
 
-  /** Throws if the caller's access has changed in any way. For calls that act on what they have selected before a wait. */
+  /**
+   * Throws if the caller's access has changed in any way. Use it when a call acts on data that it selected before a
+   * wait.
+   */
   checkUnchanged(call: Call): void {
     const principal = principalOf(call);
     const refusal = principal && this.denial(principal, this.ruleOf(call));
     if (refusal !== undefined) throw refusal;
   }
 
-  /** True if `checkUnchanged` would not throw. */
+  /** Reports whether the caller's access is unchanged, in which case `checkUnchanged` would not throw. */
   isUnchanged(call: Call): boolean {
     const principal = principalOf(call);
     return !principal || this.denial(principal, this.ruleOf(call)) === undefined;
   }
 
-  /** Why a call that has begun must end. It may have kept anything of its identity, so each change ends it. */
+  /**
+   * Returns the error with which a running call must end, if any. Any change to the caller's identity ends the call,
+   * because the call may still rely on the old roles or queue scope.
+   */
   denial(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
     return (
       this.lost(principal, access) ?? (principal.edition === principal.identity.edition ? undefined : accessChanged())
     );
   }
 
-  /** Why a caller that was allowed before may not do it any more. */
+  /** Returns the error for a caller who has lost access since it was admitted, or undefined if it still has access. */
   lost(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
     if (principal.token !== undefined && principal.token.expiresAtMs <= this.options.nowMs())
       return unauthenticated("The job token has expired. Create a new token.");

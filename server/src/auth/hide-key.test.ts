@@ -1,3 +1,5 @@
+// Tests that API keys and tokens are removed from paths and queries before they are logged.
+
 import { expect, test } from "vitest";
 import { withoutKey, withoutKeyIn } from "./hide-key.js";
 

@@ -1,9 +1,14 @@
-/** A path for logs and spans. By mistake, a caller can write a key where its hash belongs. */
+// Removes secrets from URLs before they appear in logs, traces or the audit log.
+
+/** Replaces the key hash in a path with a placeholder, because a caller may have sent the key itself by mistake. */
 export function withoutKey(path: string): string {
   return path.replace(/\/auth\/keys\/.+?(\/roles(?:\/[^/]*)?)?$/s, "/auth/keys/{key_hash}$1");
 }
 
-/** The same for a query. It also hides a job token that was sent to a route that does not accept one. */
+/**
+ * Removes API keys and tokens from a query string. That includes a job token that was sent to a route that accepts
+ * none.
+ */
 export function withoutKeyIn(query: string): string {
   return query.replace(/(^|&)((?:api_?)?key|token)=[^&]*/gi, "$1$2=");
 }

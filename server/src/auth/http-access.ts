@@ -1,7 +1,9 @@
+// Defines the access rules of the HTTP routes that are not RPCs. The rules of RPCs are declared in the protos.
+
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type Access, accessOf, Caller, restExtensions, Scope } from "@corvo/transport";
 
-/** Access rule for requests other than RPC. */
+/** An access rule that does not need to belong to an RPC method. */
 export type HttpAccess = Omit<Access, "method">;
 
 export const eventsRoute = "/api/v1/events";
@@ -28,12 +30,15 @@ const rules = new Map<string, HttpAccess>([
   [bulkProgressRoute, { ...readersOfAll, resource: "bulk", scope: Scope.namespace }],
 ]);
 
-/** A rule for each permission that such requests need. */
+/** Returns one access rule for each permission that these routes need. */
 export function httpAccesses(): HttpAccess[] {
   return [eventsRoute, bulkProgressRoute, "/api/v1/metrics", "/debug"].map((one) => httpAccess(one)!);
 }
 
-/** The rule of a route as metrics name it, without IDs. Undefined: no credential is needed. */
+/**
+ * Returns a route's access rule, or undefined if the route is public. `route` is the path with placeholders instead of
+ * IDs.
+ */
 export function httpAccess(route: string): HttpAccess | undefined {
   if (publicRoutes.has(route)) return undefined;
   let rule = rules.get(route);

@@ -1,6 +1,6 @@
 // Job tokens let a browser follow one job and send it some signals. A token is a signed statement of who created it and
-// what it allows. It is not stored anywhere, so every node accepts it, also after a restart. A request with a token runs as
-// the token's creator with further restrictions, so the token loses any access that its creator loses.
+// what it allows. It is not stored anywhere, so every node accepts it, even after a restart. A request with a token
+// runs as the token's creator with further restrictions, so the token loses any access that its creator loses.
 
 import { timingSafeEqual } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
@@ -20,7 +20,7 @@ const tokenPattern = /^corvo_job\.([\w-]+)\.([\w-]{43})$/;
 /** The content of a token. */
 interface Claims extends JobToken {
   namespace: string;
-  /** The creator, as a session names it. It is empty if the server had no authentication. */
+  /** The token's creator, in the form of `Session.subject`. It is empty if authentication was off. */
   subject: string;
   /** The creator's session, if it had one. */
   session?: { id: string; expiresAtMs: number };
@@ -30,6 +30,7 @@ export function isJobToken(credential: string): boolean {
   return credential.startsWith(prefix);
 }
 
+/** Creates and verifies job tokens. */
 export class JobTokens {
   constructor(
     private readonly directory: Directory,
@@ -59,7 +60,10 @@ export class JobTokens {
     };
   }
 
-  /** Returns the caller that a genuine token stands for. `Guard.lost` checks whether the token and its creator are still valid. */
+  /**
+   * Checks a token's signature and returns the caller that it stands for. `Guard.lost` checks whether the token has
+   * expired.
+   */
   verify(text: string): Principal | RpcError {
     const [, body = "", signature = ""] = tokenPattern.exec(text) ?? [];
     const claims = parseClaims(body);
@@ -79,7 +83,10 @@ export class JobTokens {
     return new Principal(identity, namespace, session, claims);
   }
 
-  /** The signature also covers the creator's mark, so that a token stays invalid when a disabled key is enabled again. */
+  /**
+   * Returns the text that a token's signature covers. It includes `Sessions.markOf` for the creator, so that a token
+   * stays invalid when a disabled key is enabled again.
+   */
   private covered(body: string, { subject }: Claims): string {
     return `job token ${body} ${this.sessions.markOf(subject)}`;
   }
@@ -109,7 +116,10 @@ export function checkTokenJob(who: Principal | undefined, jobId: string): void {
 
 const publicKinds = [OutputKind.TEXT, OutputKind.DATA, OutputKind.PROGRESS, OutputKind.END];
 
-/** Returns what a token may read of an entry. A new kind or field stays hidden from tokens until it is listed here. */
+/**
+ * Returns the part of an output entry that a token may read, if any. A new kind or field stays hidden from tokens until
+ * it is listed here.
+ */
 export function entryForToken({ logs, questions }: JobToken, entry: OutputEntry): OutputEntry | undefined {
   const { seq, kind, at, attempt, step, text, dataJson, level, reset, state, holdId } = entry;
   const mayRead =
@@ -130,12 +140,12 @@ export const browserTokens: BrowserTokens = {
     const query = new URLSearchParams(url.slice(path.length));
     const token = query.get("token");
     if (token === null) return url;
-    // Anything else, such as an API key, is rejected as an invalid token.
+    // Any other value, such as an API key, is replaced so that it is rejected as an invalid token.
     headers["x-api-key"] = tokenPattern.test(token) ? token : prefix;
     query.delete("token");
     return query.size === 0 ? path : `${path}?${query}`;
   },
-  // A preflight request has no credential.
+  // A CORS preflight request carries no credential, so it is always allowed.
   allowsAnyOrigin: (url, headers, verb) =>
     acceptsToken(url) && (verb === "OPTIONS" || isJobToken(credentialOf(headerOf({ headers })))),
 };

@@ -1,3 +1,5 @@
+// Keeps the engine's API keys, roles and namespaces in the form that authentication needs for every request.
+
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { Engine } from "@corvo/engine";
 
@@ -9,10 +11,10 @@ import type { Limits } from "./token-buckets.js";
 
 export const keyHashPattern = /^[0-9a-f]{64}$/;
 
-/** The form of the keys that the server generates. They are too long to guess. */
+/** Matches the keys that the server generates, which are too long to guess. */
 export const generatedKeyPattern = /^corvo_[\w-]{43}$/;
 
-/** Users whose sign-outs are kept decoded. */
+/** The maximum number of users whose sign-outs are cached. */
 const usersMax = 100_000;
 
 export function unauthenticated(message: string): RpcError {
@@ -20,22 +22,29 @@ export function unauthenticated(message: string): RpcError {
 }
 
 /**
- * All API keys, roles and namespaces, decoded from the state; a change reads only what it concerns.
- * Credentials are found by their text;
- * only one that is new to this node costs an HMAC. The lookup uses the HMAC, which clients cannot control without the
- * secret of the cluster, so its duration reveals nothing about keys.
+ * A cache of all API keys, roles and namespaces. It follows the engine's state, and reads only the records that have
+ * changed.
+ *
+ * A key's secret is hashed only the first time that this node sees it. An unknown secret is looked up by its HMAC,
+ * which a client cannot predict without the cluster's secret, so the lookup time reveals nothing about the stored keys.
  */
 export class Directory {
+  /** The engine's `authVersion` that this cache reflects, or -1 before the first refresh. */
   private version = -1;
   private secret: Uint8Array | undefined;
+  /** This is true once the server has had an enabled key, even if that key was deleted later. */
   private hasKeys = false;
+  /** The keys that callers have presented, by their secret. `textOfKey` is the reverse map. */
   private readonly byText = new Map<string, Identity>();
   private readonly byHash = new Map<string, Identity>();
   private readonly textOfKey = new Map<Identity, string>();
   private readonly keyCounts = new Map<string, number>();
   private readonly namespaceRecords = new Map<string, NamespaceRecord>();
   private readonly roleRecords = new Map<string, RoleRecord>();
-  /** Rises with each change of permissions. An identity follows when it is checked next. */
+  /**
+   * This version rises whenever a custom role's permissions change. Each identity catches up the next time it is
+   * checked.
+   */
   private rolesVersion = 0;
   private readonly signOuts = new Map<string, SignOuts>();
   private readonly password: Identity | undefined;
@@ -43,15 +52,15 @@ export class Directory {
   private readonly anonymous = new Identity("none", "");
   /** Called after a change that can end open calls. */
   onChanged: () => void = () => {};
-  /** Called after a sign-out, with the sessions that its user has ended. */
+  /** Called after a sign-out with the IDs of the sessions that the user has ended. */
   onSignedOut: (sessionIds: readonly string[]) => void = () => {};
 
   constructor(
     private readonly engine: Engine,
     adminPassword: string,
-    /** Unix milliseconds. */
+    /** Returns the current time in Unix milliseconds. */
     private readonly nowMs: () => number,
-    /** True: callers can also sign in elsewhere, so they always have to. */
+    /** This is true if flags set up single sign-on, which turns authentication on even without a key or a password. */
     private readonly closed: boolean,
   ) {
     this.anonymous.role = "admin";
@@ -63,8 +72,8 @@ export class Directory {
   }
 
   /**
-   * True if no authentication is required: there is neither an admin password nor single sign-on, and there never was an
-   * enabled key.
+   * Reports whether authentication is off. That is the case if there is neither an admin password nor single sign-on,
+   * and there has never been an enabled key.
    */
   get open(): boolean {
     this.refresh();
@@ -76,18 +85,18 @@ export class Directory {
   get passwordSet(): boolean {
     return this.password !== undefined;
   }
-  /** Who uses the admin password. Undefined: there is none. */
+  /** The identity of callers who use the admin password, or undefined if no password is set. */
   get passwordIdentity(): Identity | undefined {
     return this.password;
   }
-  /** Differs for each password. */
+  /** A digest of the admin password, which changes whenever the password does. */
   get passwordMark(): string {
     return this.passwordDigest.toString("hex");
   }
 
   /**
-   * Returns the identity of a credential (empty: none), or why it is rejected. The messages are those of spec/rest.md
-   * §2.2.
+   * Returns the identity for an API key or the admin password, or the error to send. An empty string means no
+   * credential.
    */
   identify(credential: string): Identity | RpcError {
     if (this.version !== this.engine.authVersion) this.refresh();
@@ -106,7 +115,7 @@ export class Directory {
     return this.valid(identity);
   }
 
-  /** Returns the identity, or why it may not make calls now. */
+  /** Returns the identity with its current permissions, or an error if it has been revoked or has expired. */
   valid(identity: Identity): Identity | RpcError {
     if (this.version !== this.engine.authVersion) this.refresh();
     if (identity === this.anonymous && !this.needsNothing) return unauthenticated("missing API key");
@@ -118,7 +127,7 @@ export class Directory {
     return identity;
   }
 
-  /** Decodes all changes. Existing identities are updated. */
+  /** Reads the changes that the engine has applied since the last refresh. Existing identities are updated in place. */
   refresh(): void {
     const { engine, version, rolesVersion, hasKeys } = this;
     if (version === engine.authVersion) return;
@@ -148,7 +157,7 @@ export class Directory {
     for (const { command } of this.keys()) this.setKey(command);
   }
 
-  /** True: a key that existed is gone or has changed. */
+  /** Reads a key again, and returns true if a known key was deleted or has changed. */
   private readKey(hash: string): boolean {
     const record = this.engine.apiKey(hash);
     const known = this.byHash.get(hash);
@@ -160,7 +169,7 @@ export class Directory {
     return true;
   }
 
-  /** True: it differs from what it was. */
+  /** Creates or updates a key's identity, and returns true if its access has changed. */
   private setKey(command: ApiKeyCommand): boolean {
     let identity = this.byHash.get(command.keyHash);
     if (identity === undefined) this.byHash.set(command.keyHash, (identity = new Identity("key", command.keyHash)));
@@ -191,7 +200,7 @@ export class Directory {
     this.keyCounts.set(namespace, this.countKeys(namespace) + by);
   }
 
-  /** The engine has taken a deleted role from all keys. */
+  /** Removes a deleted role from all keys, as the engine has already done in its state. */
   private unassign(role: string): void {
     for (const identity of this.byHash.values())
       if (identity.roles.includes(role)) identity.roles = identity.roles.filter((one) => one !== role);
@@ -220,12 +229,12 @@ export class Directory {
     identity.changed();
   }
 
-  /** Rate limits for the keys of a namespace that differ from those of the server. */
+  /** Returns the rate limits that a namespace sets for its keys in place of the server's limits. */
   limitsOf(namespace: string): Partial<Limits> | undefined {
     return this.namespaceRecords.get(namespace)?.limits;
   }
 
-  /** All keys, oldest first. */
+  /** Returns all keys, oldest first. */
   private keys(): KeyRecord[] {
     return this.engine.apiKeys();
   }
@@ -246,7 +255,7 @@ export class Directory {
     return this.namespaceRecords;
   }
 
-  /** They are read from the state once after each sign-out of this user. */
+  /** Returns a user's sign-outs. They are cached until that user signs out again. */
   signOutsOf(user: string): SignOuts {
     this.refresh();
     let known = this.signOuts.get(user);
@@ -256,17 +265,17 @@ export class Directory {
     return known;
   }
 
-  /** True if the namespace was ever created, or ever had a key or any data. */
+  /** Reports whether a namespace was ever created, or has ever had a key or any data. */
   knowsNamespace(name: string): boolean {
     return name === defaultNamespace || this.engine.shardOfNamespace(name) !== undefined;
   }
 
-  /** True if a credential is an API key, also if it is disabled or expired. */
+  /** Reports whether a credential is an API key, even a disabled or expired one. */
   isKey(credential: string): boolean {
     return this.secret !== undefined && this.byHash.has(this.hashOf(credential.trim()));
   }
 
-  /** The identity of a key. Undefined: the key does not exist. */
+  /** Returns the identity of the key with this hash, or undefined if there is no such key. */
   identityOf(keyHash: string): Identity | undefined {
     this.refresh();
     return this.byHash.get(keyHash);
@@ -276,24 +285,25 @@ export class Directory {
     return this.keyCounts.get(namespace) ?? 0;
   }
 
-  /** All identities with a key, oldest first. */
+  /** Returns the identities of all API keys, oldest first. */
   identities(): Iterable<Identity> {
     return this.byHash.values();
   }
 
-  /** True: the secret exists, so hashes can be computed. */
+  /** Reports whether the cluster's secret exists yet. Keys cannot be hashed without it. */
   get hasSecret(): boolean {
     this.refresh();
     return this.secret !== undefined;
   }
 
-  /** Hash of a key: HMAC-SHA-256 with the secret of the cluster, in hexadecimal digits. */
+  /** Returns a key's hash, which is its HMAC-SHA-256 under the cluster's secret, in hexadecimal. */
   hashOf(key: string): string {
     return this.mac(key).toString("hex");
   }
 
   /**
-   * Also for `SigningKeys`, whose texts contain a space. Keys cannot, so the hash of a chosen key is never that of such a text.
+   * Returns a text's HMAC under the cluster's secret. `SigningKeys` uses this too. Its texts contain a space and API
+   * keys cannot, so nobody can obtain such an HMAC as the hash of a chosen key.
    */
   mac(text: string): Buffer {
     if (this.secret === undefined) throw new Error("the server has not generated its signing secret yet");
@@ -301,7 +311,7 @@ export class Directory {
   }
 }
 
-/** What an open call may have kept of a key, apart from the permissions of its custom roles. */
+/** Summarizes the properties of a key that an open call may rely on, apart from the permissions of its custom roles. */
 function rightsOf({ name, role, roles, namespace, queueScope }: Identity): string {
   return JSON.stringify([name, role, roles, namespace, queueScope]);
 }

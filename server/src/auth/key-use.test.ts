@@ -1,3 +1,5 @@
+// Tests how the last use of API keys is recorded.
+
 import { expect, it, vi } from "vitest";
 import type { Directory } from "./key-directory.js";
 import { noteUsedKeys } from "./key-use.js";

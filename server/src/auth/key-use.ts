@@ -1,3 +1,5 @@
+// Records when each API key was last used. Requests only set a flag, and the flags are written to the log in batches.
+
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeKeysUsedCommand } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
 import { isRefusal, Verb } from "@corvo/protocol";
@@ -7,7 +9,7 @@ import { detach } from "../util/uncaught.js";
 import type { Directory } from "./key-directory.js";
 import type { Identity } from "./principal.js";
 
-/** Maximum number of keys in one command. */
+/** The maximum number of keys in one command. */
 const keysMax = 1000;
 
 /** Records in the log which keys were used since the last call. */
@@ -21,7 +23,8 @@ function submit(used: readonly Identity[], relay: Pick<CommandRelay, "call">): v
   const w = new Writer();
   encodeKeysUsedCommand(w, { keyHashes: used.map((identity) => identity.keyHash) });
   const recorded = relay.call(internalCommand(Verb.KEYS_USED, w.copy())).then((outcome) => {
-    if (isRefusal(outcome)) for (const identity of used) identity.used = true; // recorded the next time
+    // If the command fails, the keys are flagged again, so that the next call records them.
+    if (isRefusal(outcome)) for (const identity of used) identity.used = true;
   });
   detach("recording when API keys were last used", recorded);
 }

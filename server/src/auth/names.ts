@@ -1,37 +1,37 @@
+// Translates between the queue names that a caller uses (`mail`) and full names (`acme::mail`), and decides which
+// queues a caller may see. Waiting fetches, the event log, the search index and the usage records all use full names.
+// For reads of the engine's own state, `Reads` does this translation.
+
 import { foreignName } from "@corvo/engine";
 import { type RpcError, rejected } from "@corvo/transport";
 import { toRpcError } from "../util/messages.js";
 import type { Principal } from "./principal.js";
 
-/**
- * Queues between a caller and everything that knows them by their names in the whole server (`acme::mail`): waiting
- * fetches, the log of events, the read view, the usage ledger. The engine itself has `Reads` for each tenant.
- */
-
-/** Accepts queues by their full names. */
+/** A predicate on the full names of queues. */
 export type QueueFilter = (queue: string) => boolean;
 
-/** Whether the principal may know of a queue. `queue`: its full name. Without a principal: all. */
+/** Reports whether a caller may see the queue with this full name. Without a principal, every queue is visible. */
 export function mayKnowQueue(principal: Principal | undefined, queue: string): boolean {
   if (principal === undefined || principal.seesAll) return true;
   const { prefix, identity } = principal;
   if (prefix === "" ? queue.includes("::") : !queue.startsWith(prefix)) return false;
-  if (prefix !== "" && queue === prefix) return false; // `acme::` is a queue of `default`
+  // The name `acme::` by itself belongs to a queue in `default`.
+  if (prefix !== "" && queue === prefix) return false;
   return identity.inScope === undefined || identity.inScope(queue.slice(prefix.length));
 }
 
-/** The same for reads of the engine. Undefined: all queues. */
+/** Returns a filter for the queues that a caller may see, or undefined if it may see all of them. */
 export function knownQueues(principal: Principal | undefined): QueueFilter | undefined {
   if (principal === undefined || principal.seesAll) return undefined;
   return (queue) => mayKnowQueue(principal, queue);
 }
 
-/** What the principal calls the queue with this full name. */
+/** Converts a queue's full name to the name that the caller uses. */
 export function ownName(principal: Principal | undefined, queue: string): string {
   return principal !== undefined && queue.startsWith(principal.prefix) ? queue.slice(principal.prefix.length) : queue;
 }
 
-/** The full name of a queue. Throws if the principal may not use the queue. Empty: empty. */
+/** Returns a queue's full name, and throws if the caller may not use the queue. An empty name stays empty. */
 export function fullName(principal: Principal | undefined, queue: string): string {
   if (principal === undefined || queue === "") return queue;
   const { prefix, identity } = principal;

@@ -1,8 +1,10 @@
+// Ends long-running calls as soon as their callers lose access.
+
 import type { RpcError } from "@corvo/transport";
 import type { HttpAccess } from "./http-access.js";
 import type { Principal } from "./principal.js";
 
-/** So many refusals are sent in one turn of the event loop. */
+/** At most this many errors are sent in one turn of the event loop. */
 const responsesPerTurn = 200;
 
 interface Watcher {
@@ -11,10 +13,12 @@ interface Watcher {
   end: (why: RpcError) => void;
 }
 
-/** Open calls that end themselves when their caller loses access: waiting fetches, event streams over REST. */
+/**
+ * Tracks the open calls that must end when their caller loses access, such as waiting fetches and REST event streams.
+ */
 export class WatchedCalls {
   private readonly watchers = new Set<Watcher>();
-  /** Those of browsers, by the ID of their session. */
+  /** The calls of signed-in browsers, by session ID. */
   private readonly bySession = new Map<string, Set<Watcher>>();
   private readonly pendingResponses: (() => void)[] = [];
 
@@ -37,12 +41,15 @@ export class WatchedCalls {
     if (own?.delete(watcher) && own.size === 0) this.bySession.delete(id);
   }
 
-  /** Ends the calls of sessions that are over. Every key can cause this, so it looks at no other calls. */
+  /**
+   * Ends the calls of sessions that were signed out. Any key can cause a sign-out, so this must not scan all other
+   * calls.
+   */
   endSessions(ids: readonly string[]): void {
     for (const id of ids) this.endLost(this.bySession.get(id) ?? []);
   }
 
-  /** Ends the calls that have lost access. Returns how many it has checked. */
+  /** Ends the calls whose callers have lost access, and returns how many calls it checked. */
   sweep(): number {
     const { size } = this.watchers;
     this.endLost(this.watchers);
@@ -61,7 +68,10 @@ export class WatchedCalls {
     }
   }
 
-  /** Sends the refusal of a call that has stopped already. One key can have 20,000 of them. */
+  /**
+   * Queues the error response of a call that has already stopped. One key can have 20,000 such calls, so the responses
+   * are spread over several turns.
+   */
   later(respond: () => void): void {
     if (this.pendingResponses.push(respond) === 1) setImmediate(this.respondToSome);
   }

@@ -1,3 +1,5 @@
+// Checks a caller's roles, namespace and queue scope against a method's access rule.
+
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { type RpcError, Scope } from "@corvo/transport";
@@ -7,7 +9,10 @@ import { forbidden } from "./refusals.js";
 
 const tokenMethods = new Set<unknown>([OutputService.method.readOutput, StepService.method.signalJob]);
 
-/** Why a principal may not do something at all, whatever its request contains. Undefined: it may. */
+/**
+ * Returns an error if a caller may not use a method at all, whatever the request contains. Otherwise it returns
+ * undefined.
+ */
 export function denied(principal: Principal, access: HttpAccess): RpcError | undefined {
   const { identity } = principal;
   if (principal.token !== undefined && !("method" in access && tokenMethods.has(access.method)))
@@ -32,7 +37,10 @@ export function denied(principal: Principal, access: HttpAccess): RpcError | und
   }
 }
 
-/** The error for a caller whose roles do not allow a call. It starts with the words that clients of v0.3 know. */
+/**
+ * Returns the error for a caller whose roles do not allow a call. Its first words are those that Corvo 0.3 clients
+ * expect.
+ */
 export function lacksPermission({ resource, action, roles }: HttpAccess): RpcError {
   const builtIn = `the built-in role${roles.length > 1 ? "s" : ""} ${roles.join(", ")}`;
   return forbidden(

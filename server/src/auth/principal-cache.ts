@@ -1,16 +1,21 @@
+// Decides whether a caller may use the namespace that it selects, and caches the result.
+
 import { namespacePattern } from "@corvo/protocol";
 import { type RpcError, rejected } from "@corvo/transport";
 import { type Identity, Principal } from "./principal.js";
 import { forbidden } from "./refusals.js";
 
-/** Of one identity; more are created for each call. */
+/** At most this many principals are cached for one identity. Any others are created anew for each call. */
 const principalsMax = 1000;
 
-/** The principals of identities in the namespaces that they choose. */
+/** Caches one principal for each identity and namespace, so that a call does not need to allocate one. */
 export class PrincipalCache {
   private readonly known = new WeakMap<Identity, Map<string, Principal>>();
 
-  /** `wanted`: the namespace that the call names; empty: that of the identity. */
+  /**
+   * Returns the principal for the namespace `wanted`, or an error if the identity may not use it. An empty name selects
+   * the identity's own namespace.
+   */
   of(identity: Identity, wanted: string): Principal | RpcError {
     const namespace = wanted === "" ? identity.namespace : wanted;
     let byNamespace = this.known.get(identity);

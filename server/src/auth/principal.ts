@@ -1,3 +1,6 @@
+// Describes who is calling. An `Identity` is a credential with its permissions, and a `Principal` is an identity that
+// acts in a particular namespace.
+
 import { createHash } from "node:crypto";
 import type { BlockList } from "node:net";
 import { readQueueScope, scopeWithin } from "@corvo/protocol";
@@ -7,7 +10,7 @@ import type { HttpAccess } from "./http-access.js";
 import { allows, type CustomRole } from "./roles.js";
 import type { Session } from "./sessions.js";
 
-/** Namespace of all callers without another one. */
+/** The namespace of callers who neither belong to nor select another one. */
 export const defaultNamespace = "default";
 
 /**
@@ -17,30 +20,35 @@ export const defaultNamespace = "default";
 export class Identity {
   name = "";
   role = "";
+  /** The names of the roles that the identity has in addition to `role`. */
   roles: readonly string[] = [];
+  /** The permissions of those of its roles that are custom roles. */
   grants: readonly CustomRole[] = [];
   namespace = defaultNamespace;
   queueScope = "";
+  /** Tests a queue's name against `queueScope`. It is undefined if the identity has no queue scope. */
   inScope: ((queue: string) => boolean) | undefined;
-  /** Unix milliseconds; 0: never. */
+  /** When the credential expires, in Unix milliseconds, or 0 if it never does. */
   expiresAtMs = 0;
-  /** Why it may not make calls any more. */
+  /** The error for the identity's calls once its key has been revoked or disabled. */
   gone: RpcError | undefined;
-  /** Used since the last record of its use. */
+  /** This is true if the credential has been used since its last use was recorded in the log. */
   used = false;
-  /** Rises when its name, roles, permissions, namespace or scope change. */
+  /** The edition rises whenever the identity's name, roles, permissions, namespace or queue scope change. */
   edition = 0;
-  /** Version of the custom roles from which it has its `grants`. */
+  /** The version of the directory's custom roles from which `grants` was computed. */
   grantsVersion = -1;
   private id: string | undefined;
   private known = new WeakMap<HttpAccess, boolean>();
 
   constructor(
-    /** `none`: the server has no credentials. Undefined: it was not asked for any. */
+    /**
+     * The kind of credential. It is `none` if authentication is off, and undefined if the method needs no credential.
+     */
     readonly credential: "key" | "password" | "sso" | "none" | undefined,
-    /** Hash of the key, or the person of `sso`. Empty: neither. */
+    /** The hash of the API key, or the ID of the single sign-on user. It is empty for other credentials. */
     readonly keyHash: string,
-    /** The settings of single sign-on that gave it its roles. It ends when they change. */
+    /** The single sign-on settings that gave a user its roles. The identity becomes invalid when they change. */
     readonly ssoSettings?: object,
   ) {}
 
@@ -80,21 +88,27 @@ export interface JobToken {
 
 /** An identity in the namespace of a call. */
 export class Principal {
-  /** Prefix of its queues: empty in `default`, `acme::` in `acme`. */
+  /** The prefix of the namespace's full queue names. It is empty in `default`, and `acme::` in `acme`. */
   readonly prefix: string;
-  /** Under these names limits count what it takes; undefined: it has no credential, and its address counts. */
+  /**
+   * The names under which shared limits count this caller. Without a credential this is undefined, and the caller's
+   * address is used.
+   */
   readonly limitNames: readonly string[] | undefined;
-  /** That of its identity when it was made. */
+  /** The identity's edition when this principal was created. */
   readonly edition: number;
-  /** Its name in the fair shares of the log and of long work in the transport. Undefined: it has no name, and its address counts. */
+  /**
+   * The name under which the caller gets its fair share of the log and of slow work in the transport. If it is
+   * undefined, the caller's address is used.
+   */
   readonly client: string | undefined;
 
   constructor(
     readonly identity: Identity,
     readonly namespace: string,
-    /** Undefined: the credential came with the call. */
+    /** The browser's session, or undefined if the request itself carried the credential. */
     readonly session?: Session,
-    /** Set if the caller has only a job token that the identity has created. */
+    /** This is set if the caller presented only a job token that the identity created. */
     readonly token?: JobToken,
   ) {
     const { credential, keyHash } = identity;
@@ -106,27 +120,27 @@ export class Principal {
     this.prefix = namespace === defaultNamespace ? "" : `${namespace}::`;
   }
 
-  /** It called something that needs no credential. */
+  /** Reports whether the caller was not authenticated, because its method needs no credential. */
   get anonymous(): boolean {
     return this.identity.credential === undefined;
   }
 
-  /** The kind of its credential, for records of who has made something. */
+  /** The kind of the caller's credential, for records that say who created something. */
   get credentialKind(): string {
     return this.identity.credential ?? "none";
   }
 
-  /** False: the rate limits of keys do not apply to it. */
+  /** Reports whether the rate limits for keys apply to this caller. A subclass can turn them off. */
   get hasRateLimit(): boolean {
     return true;
   }
 
-  /** False: its streams outlast its credential. */
+  /** Reports whether the caller's streams end when its credential becomes invalid. A subclass can turn that off. */
   get isRevocable(): boolean {
     return true;
   }
 
-  /** True: can select any namespace, and access the whole server. */
+  /** Reports whether the caller is an admin of the whole server, who can select any namespace. */
   get overAll(): boolean {
     return (
       this.identity.role === "admin" &&
@@ -134,23 +148,23 @@ export class Principal {
       this.identity.inScope === undefined
     );
   }
-  /** True: can see all queues, with their full names. */
+  /** Reports whether the caller sees the queues of all namespaces, under their full names. */
   get seesAll(): boolean {
     return this.prefix === "" && this.overAll;
   }
-  /** Reports whether it can manage the webhooks and approval policies of the whole server. */
+  /** Reports whether the caller can manage the webhooks and approval policies of the whole server. */
   get ownsServerSettings(): boolean {
     return this.seesAll;
   }
-  /** For log and audit. Empty: no credential. */
+  /** The caller's name in the server log and the audit log. It is empty without a credential. */
   get name(): string {
     return this.identity.name;
   }
 }
 
 /**
- * An admin of `default` on a server with several shards. No call can reach the queues of all namespaces there, so it reaches
- * only those of `default`. It selects another namespace to work in that one.
+ * An admin of `default` on a server with several shards. No single call can cover all namespaces there, so this admin
+ * sees only the queues of `default`, and must select another namespace to work in it.
  */
 export class ConfinedAdmin extends Principal {
   constructor({
@@ -171,22 +185,28 @@ export class ConfinedAdmin extends Principal {
   }
 }
 
-/** Returns the principal that a caller is within one of several shards. */
+/** Returns the principal to use on a server with several shards, where nobody sees all namespaces at once. */
 export function confined(who: Principal): Principal {
   return who.seesAll ? new ConfinedAdmin(who) : who;
 }
 
-/** Each namespace chooses the names of its keys, so names can be equal. Empty namespace: `default`. */
+/**
+ * Returns a caller's name for fair sharing. It includes the namespace, because keys in different namespaces can have
+ * the same name.
+ */
 function clientOf(namespace: string, name: string): string | undefined {
   return name === "" ? undefined : `${namespace || defaultNamespace} ${name}`;
 }
 
-/** A call's principal; calls without authentication (tests without a guard) have none. */
+/** Returns a call's principal, or undefined if the call did not pass through the guard. */
 export function principalOf(call: Call): Principal | undefined {
   return call.principal instanceof Principal ? call.principal : undefined;
 }
 
-/** A call with the access that its caller has now. Keys can change while a long read runs. */
+/**
+ * Returns a view of a call with a frozen copy of its caller's current access, because a key can change during a long
+ * read.
+ */
 export function withAccessOfNow(call: Call): Call {
   const who = principalOf(call);
   if (who === undefined) return call;
@@ -196,14 +216,17 @@ export function withAccessOfNow(call: Call): Call {
   return Object.create(call, { principal: { value: principal }, peer: { value: call.peer } }) as Call;
 }
 
-/** A caller that the leader has authenticated. The node that passes its response on needs only this. */
+/**
+ * A forwarded request's caller, as the leader has authenticated it. The forwarding node needs only its names in shared
+ * limits.
+ */
 export class ForwardedCaller {
   constructor(readonly limitNames: readonly string[]) {}
 }
 
 /**
- * Names under which shared limits count a caller: its namespace and its key, or its network if it has no credential.
- * Behind a trusted proxy are many clients, so only the whole limit applies to them.
+ * Returns a function that gives the names under which shared limits count a caller: its namespace and its key, or its
+ * network if it has no credential. A trusted proxy stands for many clients, so only the overall limit applies to it.
  */
 export function limitNames(trustedProxies: BlockList | undefined): ClientNames {
   let lastPeer: string | undefined;
@@ -221,7 +244,7 @@ export function limitNames(trustedProxies: BlockList | undefined): ClientNames {
   };
 }
 
-/** Whether a caller may know that a key exists. */
+/** Reports whether a caller may know that a key exists. */
 export function sees(who: Principal, key: Identity): boolean {
   return who.seesAll || (key.namespace === who.namespace && scopeWithin(key.queueScope, who.identity.queueScope));
 }

@@ -1,3 +1,5 @@
+// Protects a server whose authentication is off, by accepting only requests from its own machine.
+
 import type { BlockList } from "node:net";
 import { type RpcError, rejected } from "@corvo/transport";
 import { clientAddress, isIn, isLoopback, namesClient, plainAddress } from "../util/addresses.js";
@@ -6,23 +8,21 @@ import { otherOrigin } from "./page-origin.js";
 type Headers = (name: string) => string | undefined;
 
 /**
- * Before a credential exists, only programs on the same machine are served. A browser on that machine is one too, so
- * requests of other pages are rejected: they have a different `Origin` or, if a domain was pointed to this machine (DNS
+ * Accepts only requests from processes on the same machine. A browser is such a process too, so requests from other
+ * websites are rejected. They have a different `Origin` or, if their domain was pointed at this machine (DNS
  * rebinding), a different `Host`.
  */
 export class ProtectedMode {
-  /** The last accepted `Host`. */
+  /** The last `Host` header that was accepted, which need not be checked again. */
   private localHost: string | undefined;
 
   constructor(
     private readonly trustedProxies: BlockList | undefined,
-    /**
-     * Origins whose pages may call the server, from `--cors-origins`. `*` has no effect here, because it names no page.
-     */
+    /** The origins from `--cors-origins`, whose pages may call the server. The wildcard `*` has no effect here. */
     private readonly origins: readonly string[],
   ) {}
 
-  /** Undefined: the request is accepted. */
+  /** Returns the error for a request from elsewhere, or undefined if the request is accepted. */
   refusal(header: Headers, peer: string): RpcError | undefined {
     const source = this.source(header, peer);
     if (source === undefined) return undefined;
@@ -32,7 +32,7 @@ export class ProtectedMode {
     );
   }
 
-  /** Why the source of a request is not accepted. */
+  /** Describes what is wrong with a request's source, for the error message, or returns undefined if it is local. */
   private source(header: Headers, peer: string): string | undefined {
     if (!isLoopback(peer) && !this.isTrusted(peer)) return `comes from ${plainAddress(peer) || "an unknown address"}`;
     const forwarding = forwardingHeaders.find((name) => header(name) !== undefined);
@@ -55,7 +55,9 @@ export class ProtectedMode {
   }
 }
 
-/** A proxy on this machine may forward requests from anywhere. */
+/**
+ * These headers reveal a proxy. A proxy on this machine has a local address, but may forward requests from anywhere.
+ */
 const forwardingHeaders = [
   "x-forwarded-for",
   "forwarded",
@@ -67,8 +69,8 @@ const forwardingHeaders = [
 ] as const;
 
 /**
- * True if a `Host` header can only mean the machine of the client. Browsers never use DNS for `localhost`. `0.0.0.0`
- * also reaches the machine, but browsers then do not send the origin of the page.
+ * Reports whether a `Host` header can only mean the client's own machine. Browsers never use DNS for `localhost`.
+ * `0.0.0.0` also reaches the machine, but is not accepted, because browsers do not send the page's origin to it.
  */
 function isLocalHost(host: string): boolean {
   const name = host

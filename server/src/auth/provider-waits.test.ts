@@ -1,3 +1,5 @@
+// Tests the limit on token checks that wait for an identity provider.
+
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -8,10 +10,10 @@ import { ProviderWaits } from "./provider-waits.js";
 import { TokenUsers } from "./sso-token-users.js";
 
 const tooMany = "Too many requests are waiting for the identity provider's signing keys. Try again shortly.";
-/** One check of an address may wait. */
+/** Only one check from each address may wait. */
 const fewWaits = () => new ProviderWaits((_, peer) => [peer], 3);
 
-/** A provider that publishes its key only after `respond`. */
+/** Creates a provider that publishes its signing key only once `answer` is called. */
 async function slowProvider() {
   const { privateKey, publicKey } = await generateKeyPair("RS256");
   const keys = [await exportJWK(publicKey)];
@@ -33,7 +35,7 @@ async function slowProvider() {
   return { issuer, sign, answer: respond };
 }
 
-/** Check a token of an address. Return the message of the error, or else the subject. */
+/** Each checker verifies a token from an address, and returns the error message or else the subject. */
 const checkers: Record<string, (issuer: string) => (token: string, peer: string) => Promise<string>> = {
   "single sign-on"(issuer) {
     const settings = { issuer, clientId: "corvo", cliClientId: "corvo", clientSecret: "", audiences: [] };
@@ -64,7 +66,7 @@ test.each(Object.keys(checkers))("only the share of an address waits for the pro
   expect(await check(ada, "10.0.0.1")).toBe(tooMany);
   response();
   expect(await Promise.all(waiting)).toEqual(["ada", "ada"]);
-  // The second one has no room either, but its key is known.
+  // The second check may not wait either, but it succeeds because its key is known.
   expect(await Promise.all([check(bob, "10.0.0.1"), check(cat, "10.0.0.1")])).toEqual(["bob", "cat"]);
 });
 

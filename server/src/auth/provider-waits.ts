@@ -1,11 +1,16 @@
+// Bounds the memory that requests use while the server fetches an identity provider's signing keys.
+
 import { type ClientNames, SharedLimit } from "@corvo/transport";
 
-/** Each keeps its request, which has up to 41 KiB of headers. One address gets half of them. */
+/**
+ * The maximum number of waiting checks. Each holds a request with up to 41 KiB of headers. One address may use half of
+ * this limit.
+ */
 const waitsMax = 2048;
 
 /**
- * Limits the checks of tokens that may wait for the keys of an identity provider. The limits of connections and streams do
- * not suffice: a check keeps its request until it ends, also if the caller has left.
+ * Limits how many token checks may wait for an identity provider's keys. The limits on connections and streams are not
+ * enough, because a check holds its request until it ends, even if the caller has disconnected.
  */
 export class ProviderWaits {
   readonly #limit: SharedLimit;
@@ -17,7 +22,10 @@ export class ProviderWaits {
     this.#limit = new SharedLimit(max);
   }
 
-  /** Without room, the check runs too, but must not wait. So invented tokens do not lock out those whose key is known. */
+  /**
+   * Runs a token check. If the limit is reached, the check still runs but may not wait, so forged tokens cannot lock
+   * out users whose signing key is already known.
+   */
   async during<T>(peer: string, check: (mayWait: boolean) => Promise<T>): Promise<T> {
     const client = this.namesOf(undefined, peer);
     if (!this.#limit.add(client, 1)) return check(false);

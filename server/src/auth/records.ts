@@ -1,3 +1,5 @@
+// Names the types of the engine's records for keys, roles, namespaces and sign-outs.
+
 import type { Reads, StoredApiKey, StoredNamespace, StoredRole } from "@corvo/engine";
 import { CustomRole } from "./roles.js";
 

@@ -1,6 +1,8 @@
+// The errors that several parts of authentication and authorization share.
+
 import { type RpcError, rejected, restError } from "@corvo/transport";
 
-/** Header with which callers require that the namespace exists. */
+/** With this header, a caller asks for an error if its namespace does not exist. */
 export const mustExistHeader = "x-corvo-namespace-must-exist";
 
 export function noNamespace(name: string): RpcError {
@@ -15,19 +17,22 @@ export function forbidden(message: string): RpcError {
   return rejected("FORBIDDEN", message);
 }
 
-/** HTTP status of REST for an error. */
+/** Returns the HTTP status that the REST API sends for an error. */
 export function restStatusOf(thrown: unknown): number {
   return restError(thrown, { errorCode: "" }).status;
 }
 
-/** Ends a call that began with other rights than its caller has now. Clients call again, and get the new ones. */
+/**
+ * Returns the error that ends a call whose caller's permissions have changed. Clients retry it, and then have the new
+ * permissions.
+ */
 export function accessChanged(): RpcError {
   return rejected("OUTCOME_UNKNOWN", "Your permissions changed while the request was running. Retry the request.");
 }
 
 /**
- * Ends a call that has lasted longer than its token. Clients give up at `UNAUTHENTICATED`. After this error they call
- * again, with the token that they have by now, and are refused if it is still the old one.
+ * Returns the error that ends a call that has outlasted its token. It is not `UNAUTHENTICATED`, because clients give up
+ * on that. They retry this error with their current token, and are rejected only if that is still the expired one.
  */
 export function tokenExpiredDuringCall(): RpcError {
   return rejected(
@@ -36,14 +41,17 @@ export function tokenExpiredDuringCall(): RpcError {
   );
 }
 
-/** Rejects or ends a call on a node that has lost contact with the leader of shard 0, which has the keys. */
+/** Returns the error for a call on a node that has lost contact with the leader of shard 0, which stores the keys. */
 export function keysOutdated(): RpcError {
   return rejected("UNAVAILABLE", "This node cannot confirm that the credential is still valid. Try again.", {
     retryAfterMs: 500,
   });
 }
 
-/** For the server's admin, a request without a namespace applies to all of them, so an empty name must not mean that. */
+/**
+ * Returns the error for an empty namespace header. A server admin's request without a namespace applies to all
+ * namespaces, and an empty name must not have that effect by accident.
+ */
 export function emptyNamespace(): RpcError {
   return rejected(
     "INVALID_VALUE",

@@ -1,3 +1,5 @@
+// Decides whether a set of built-in and custom roles allows a method.
+
 import { builtInRoles, Caller } from "@corvo/transport";
 import type { HttpAccess } from "./http-access.js";
 
@@ -7,12 +9,15 @@ export interface Grant {
   actions: readonly string[];
 }
 
-/** The permissions of a custom role. All who have the role share it, so its list is searched once for each method. */
+/**
+ * The permissions of a custom role. Everyone with the role shares this object, which caches its decision for each
+ * method.
+ */
 export class CustomRole {
   private readonly known = new WeakMap<HttpAccess, boolean>();
-  /** Its resources and actions together. */
+  /** The total number of resources and actions that the role lists. */
   readonly size: number;
-  /** Equal for equal permissions. */
+  /** The permissions as text, for comparing two roles. */
   readonly text: string;
 
   constructor(private readonly permissions: readonly Grant[]) {
@@ -33,14 +38,17 @@ export function isBuiltIn(role: string): boolean {
   return (builtInRoles as readonly string[]).includes(role);
 }
 
-/** True if one of these roles allows a method. `custom`: those of them that are custom roles. */
+/** Reports whether any of `roles` allows a method. `custom` has the permissions of those that are custom roles. */
 export function allows(access: HttpAccess, roles: readonly string[], custom: readonly CustomRole[]): boolean {
   if (access.caller === Caller.anybody || access.caller === Caller.known) return true;
   if (access.parts !== undefined) return access.parts.some((part) => allows(part, roles, custom));
   return roles.some((role) => access.roles.includes(role)) || custom.some((role) => role.allows(access));
 }
 
-/** spec/rest.md §2.3: `write` includes every action except `read`. A `*` at the end of a resource matches any text. */
+/**
+ * Reports whether a permission covers an action on a resource. `write` includes every action except `read`, and a `*`
+ * at the end of a resource matches any text.
+ */
 function grants(grant: Grant, resource: string, action: string): boolean {
   const wanted = grant.resource;
   const fits =

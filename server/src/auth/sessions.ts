@@ -1,3 +1,5 @@
+// Creates and verifies the session cookies of browsers that have signed in to the dashboard.
+
 import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import type { Engine } from "@corvo/engine";
 
@@ -9,32 +11,32 @@ import type { SingleSignOn } from "./single-sign-on.js";
 import type { SsoUser } from "./sso-user.js";
 
 const sessionMs = 12 * 3_600_000;
-/** Subject of sessions with the admin password. Others have the hash of a key, or a person after `ssoSubject`. */
+/** The subject of sessions that were started with the admin password. */
 const passwordSubject = "password";
 const ssoSubject = "sso-";
-/** Browsers reject longer cookies. */
+/** The maximum length of a session cookie. Browsers reject cookies that are much longer. */
 const textMax = 3900;
 
-/** A browser that has signed in. */
+/** The session of a browser that has signed in. */
 export interface Session {
-  /** 16 random bytes in hexadecimal digits. */
+  /** The ID consists of 16 random bytes in hexadecimal. */
   readonly id: string;
-  /** Who signed in, as its text names them. */
+  /** Who signed in: a key's hash, `passwordSubject`, or `ssoSubject` followed by the encoded user. */
   readonly subject: string;
-  /** See `markOf`. */
+  /** The result of `Sessions.markOf` for the subject. The session is valid only while that result stays the same. */
   readonly mark: string;
-  /** Hash of its key or person. */
+  /** The hash under which the engine stores the subject's sign-outs. */
   readonly user: string;
-  /** Unix milliseconds. */
+  /** When the session expires, in Unix milliseconds. */
   readonly expiresAtMs: number;
 }
 
 /**
- * Sessions of browsers. The text of a session names its key and is signed with the key of the cluster, so every node
- * accepts it, also after a change of the leader. The log contains only those that were ended by their users.
+ * Issues and checks browser sessions. A session's cookie names its subject and is signed with the cluster's key, so
+ * every node accepts it, even after a change of leader. Sessions are not stored: the log records only sign-outs.
  */
 export class Sessions {
-  /** Sign-outs on their way to the log, by the ID of their session. */
+  /** The sign-outs that have not been committed yet, by session ID. */
   readonly ending = new Map<string, Promise<unknown>>();
 
   constructor(
@@ -42,17 +44,22 @@ export class Sessions {
     private readonly directory: Directory,
     private readonly sso: SingleSignOn,
     private readonly nowMs: () => number,
-    /** People who signed in before this time must do so again. */
+    /** Single sign-on users who signed in before this time must sign in again. */
     private readonly ssoSinceMs: number,
     private readonly keys: SigningKeys,
   ) {}
 
-  /** A new session for an identity with a credential. The cluster must have a secret. */
+  /**
+   * Starts a session for an API key or the admin password, and returns it with its cookie. The cluster's secret must
+   * exist.
+   */
   begin(identity: Identity): { session: Session; text: string } {
     return this.signed(subjectOf(identity), sessionMs);
   }
 
-  /** Same for a person who signed in with the identity provider. Undefined: their roles are too many for a cookie. */
+  /**
+   * Starts a session for a single sign-on user. Returns undefined if the user has too many roles to fit in a cookie.
+   */
   beginFor(person: SsoUser): { session: Session; text: string } | undefined {
     const begun = this.signed(subjectOfPerson(person), this.sso.settings.sessionMs);
     return begun.text.length > textMax ? undefined : begun;
@@ -82,7 +89,10 @@ export class Sessions {
     return { id, subject, mark: this.markOf(subject), user: userOf(subject), expiresAtMs };
   }
 
-  /** Who signed in, or why the session is not valid any more. `wanted`: the namespace that the call names. */
+  /**
+   * Returns a cookie's session and identity, or an error if it is no longer valid. `wanted` is the namespace that the
+   * call selects.
+   */
   find(text: string, wanted = ""): { session: Session; identity: Identity } | RpcError {
     const found = this.findAlsoExpired(text, wanted);
     if (found instanceof RpcError) return found;
@@ -90,7 +100,10 @@ export class Sessions {
     return valid instanceof RpcError ? valid : found;
   }
 
-  /** Same, but the identity may be invalid at the moment. An expired key can be renewed, so its sessions can be ended. */
+  /**
+   * Works like `find`, but also accepts a key that has expired. Such a key can be renewed, so signing out of its
+   * sessions must still work.
+   */
   findAlsoExpired(text: string, wanted = ""): { session: Session; identity: Identity } | RpcError {
     const [, signed, id, expiresAt, subject, signature] =
       /^(([0-9a-f]{32})\.(\d{1,15})\.([0-9a-f]{64}|password|sso-[\w-]+))\.([0-9a-f]{64})$/.exec(text) ?? [];
@@ -112,7 +125,7 @@ export class Sessions {
     return this.sso.identityOf({ person, expiresAtMs, settings: this.sso.settings }, wanted);
   }
 
-  /** Why a session is over. Undefined: it is not. */
+  /** Returns an error if a session has expired or was ended, and otherwise undefined. */
   fault({ id, subject, mark, user, expiresAtMs }: Session): RpcError | undefined {
     const { ids, allUntilMs } = this.directory.signOutsOf(user);
     const isOver = expiresAtMs <= Math.max(allUntilMs, this.nowMs()) || ids.includes(id);
@@ -120,9 +133,11 @@ export class Sessions {
   }
 
   /**
-   * A session ends when this changes: the password, the settings that gave a person its roles, or the serial of a key and
-   * how often it was disabled. A key that is deleted and created again with the same text has another serial, and
-   * settings that are changed back have another time.
+   * Returns a value that changes whenever all sessions of a subject must end. It covers the admin password, the single
+   * sign-on settings, or a key's serial number and how often the key was disabled.
+   *
+   * A key that is deleted and created again has a new serial number, and stored settings that are changed back have a
+   * new time, so neither revives old sessions.
    */
   markOf(subject: string): string {
     if (subject === passwordSubject) return this.directory.passwordMark;
@@ -132,7 +147,7 @@ export class Sessions {
   }
 }
 
-/** Returns the name that a session has for an API key or the admin password. It is empty for a caller without a credential. */
+/** Returns the session subject for an API key or the admin password. It is empty for a caller without a credential. */
 export function subjectOf({ credential, keyHash }: Identity): string {
   return credential === "password" ? passwordSubject : keyHash;
 }
@@ -141,12 +156,15 @@ function subjectOfPerson(person: SsoUser): string {
   return ssoSubject + Buffer.from(JSON.stringify(person)).toString("base64url");
 }
 
-/** What the signature of a session covers. */
+/** Returns the text that a session's signature covers. */
 function covered(signed: string, { mark }: Session): string {
   return `session ${signed} ${mark}`;
 }
 
-/** The engine finds the sign-outs of a key by its hash, to delete them together with it. */
+/**
+ * Returns the hash under which a subject's sign-outs are stored. For a key this is the key's hash, so that the engine
+ * can delete both together.
+ */
 function userOf(subject: string): string {
   const isKey = subject !== passwordSubject && !subject.startsWith(ssoSubject);
   return isKey ? subject : createHash("sha256").update(subject).digest("base64url");

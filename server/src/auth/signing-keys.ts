@@ -1,3 +1,5 @@
+// Manages the keys that sign sessions and job tokens, and from which generated secrets are derived.
+
 import { createHmac, randomBytes } from "node:crypto";
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -5,21 +7,25 @@ import { replaceFile } from "../util/files.js";
 import type { Log } from "../util/log.js";
 import type { Directory } from "./key-directory.js";
 
-/** Contains 32 random bytes in hexadecimal digits. */
+/** The file in which a node without a cluster key stores its signing key, as 32 random bytes in hexadecimal. */
 const fileName = "signing-key";
 
 /**
- * Signs sessions and derives generated keys. Its keys are not in the state, so the reader of a backup can do neither. The secret
- * in the state is needed too, so the sessions of one state do not count in another one that is restored.
+ * Signs sessions and derives generated API keys. The signing keys are not part of the replicated state, so someone who
+ * reads a backup can do neither. A signature also depends on the secret in the state, so sessions become invalid when
+ * another cluster's backup is restored.
  */
 export class SigningKeys {
   constructor(
     private readonly directory: Pick<Directory, "mac">,
-    /** See `signingKeysOf`. */
+    /** The signing keys from `signingKeysOf`, newest first. */
     private readonly keys: readonly Uint8Array[],
   ) {}
 
-  /** Uses the oldest key: while the cluster key is changed to `NEW,OLD` node by node, only that one is known to all. */
+  /**
+   * Signs a text with the oldest key. While the cluster key is rotated to `NEW,OLD` node by node, all nodes know only
+   * the old key.
+   */
   sign(text: string): Buffer {
     return this.accepted(text).at(-1)!;
   }
@@ -34,7 +40,7 @@ export class SigningKeys {
     return this.keys.map((key) => createHmac("sha256", key).update("corvo derived secret").update(text).digest());
   }
 
-  /** What `sign` returns for this text on any node. */
+  /** Returns every signature that `sign` may return for this text on any node. */
   accepted(text: string): Buffer[] {
     const ofState = this.directory.mac(text);
     return this.keys.map((key) => createHmac("sha256", key).update("corvo signing").update(ofState).digest());
@@ -42,8 +48,9 @@ export class SigningKeys {
 }
 
 /**
- * The keys of the cluster, the newest first. A node without any has a key of its own in a file, which is replaced if it is
- * missing or damaged. Otherwise that file is deleted, so that its sessions never come back.
+ * Returns the signing keys, newest first. These are the cluster keys if there are any. Otherwise the node keeps its own
+ * key in a file, and replaces it if it is missing or damaged. A node with cluster keys deletes that file, so that its
+ * old sessions can never become valid again.
  */
 export async function signingKeysOf(
   ofCluster: readonly Uint8Array[],

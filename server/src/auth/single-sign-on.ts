@@ -1,3 +1,5 @@
+// Authenticates users through an OpenID Connect provider or a SAML proxy, and follows changes to the settings for that.
+
 import { hash } from "node:crypto";
 import type { BlockList } from "node:net";
 import { fromBinary } from "@bufbuild/protobuf";
@@ -26,7 +28,7 @@ export interface SsoOptions {
   waits: ProviderWaits;
 }
 
-/** Finds out who signed in with the OpenID provider or a SAML proxy. */
+/** Identifies the single sign-on user who sent a request. */
 export class SingleSignOn {
   private version = -1;
   private stored = "";
@@ -41,7 +43,10 @@ export class SingleSignOn {
     this.tokens = this.tokensOf(options.flags);
   }
 
-  /** The settings in force: always the same object until an admin changes them. */
+  /**
+   * The effective settings. The same object is returned until an admin changes them, so callers can compare by
+   * identity.
+   */
   get settings(): SsoSettings {
     const { engine, flags } = this.options;
     if (this.version === engine.authVersion) return this.current;
@@ -57,7 +62,7 @@ export class SingleSignOn {
     return this.current;
   }
 
-  /** A short text that differs for all settings, and for each time that they are stored. */
+  /** A hash that changes whenever the settings change or are stored again. */
   get mark(): string {
     const { settings } = this;
     if (this.marked?.settings !== settings)
@@ -65,17 +70,20 @@ export class SingleSignOn {
     return this.marked.mark;
   }
 
-  /** True: there is a provider or a SAML proxy. */
+  /** Reports whether an OpenID provider or a SAML proxy is configured. */
   get isOn(): boolean {
     return this.settings.samlHeaders || this.tokens !== undefined;
   }
 
-  /** The OpenID provider. Undefined: there is none. */
+  /** The OpenID provider, or undefined if none is configured. */
   get provider(): Promise<Provider> | undefined {
     return this.settings.issuer === "" ? undefined : this.tokens?.provider;
   }
 
-  /** Who a token belongs to that the provider has just sent. `settings`: those in force when it was asked. */
+  /**
+   * Returns the user of a token that the provider has just issued. It returns an error if `settings`, under which the
+   * token was requested, have changed since.
+   */
   userOf(token: VerifiedToken, settings: SsoSettings): SignedIn {
     return settings === this.settings && this.tokens !== undefined ? this.tokens.userOf(token) : changedConcurrently();
   }
@@ -85,8 +93,9 @@ export class SingleSignOn {
   }
 
   /**
-   * Who sent a request, in the order of spec/rest.md §2.2. Undefined: it has neither a token of the provider nor
-   * headers of a trusted SAML proxy. Only a token that is new to this node takes time.
+   * Returns the user who sent a request, or undefined if the request has neither a provider's token nor the headers of
+   * a trusted SAML proxy. A token takes precedence. The result is a promise only for a token that this node has not
+   * verified yet.
    */
   find(header: Headers, peer: string): SignedIn | Promise<SignedIn> | undefined {
     const { settings, tokens } = this;
@@ -100,10 +109,12 @@ export class SingleSignOn {
     const person = settings.samlHeaders ? this.behindProxy(header, peer) : undefined;
     if (person === undefined) return undefined;
     if ("roles" in person) return { person, expiresAtMs: 0, settings };
-    return { refusal: person, isGuess: credentialOf(header) !== "" }; // a right key would be accepted instead
+    // A credential that comes with rejected headers counts as a guess, because a valid key would be accepted in their
+    // place.
+    return { refusal: person, isGuess: credentialOf(header) !== "" };
   }
 
-  /** The rights of a person for a call. `wanted`: the namespace that the call names; empty: none. */
+  /** Returns a user's identity for a call. `wanted` is the namespace that the call selects, or an empty string. */
   identityOf({ person, expiresAtMs, settings }: Exclude<SignedIn, { refusal: RpcError }>, wanted: string): Identity {
     const namespace = namespaceOf(person, wanted);
     let known = this.identities.get(person);
@@ -113,7 +124,10 @@ export class SingleSignOn {
     return identity;
   }
 
-  /** The proxy signs in every request of a browser, so those of other pages are ignored, like their cookies. */
+  /**
+   * Returns the user that a trusted SAML proxy names. The proxy adds its headers to all of a browser's requests, so
+   * they are ignored on requests from other websites, as cookies are.
+   */
   private behindProxy(header: Headers, peer: string): SsoUser | RpcError | undefined {
     const { trustedProxies } = this.options;
     if (trustedProxies === undefined || !isIn(trustedProxies, peer) || otherOrigin(header) !== undefined)

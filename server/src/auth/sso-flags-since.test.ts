@@ -1,3 +1,5 @@
+// Tests how a node remembers when its single sign-on flags changed.
+
 import { expect, it } from "vitest";
 import { temporaryDirectory } from "../../test/harness.js";
 import type { SsoSettings } from "../config/sso-settings.js";

@@ -1,3 +1,5 @@
+// Remembers across restarts when a node's single sign-on flags last changed.
+
 import { hash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -5,12 +7,13 @@ import type { SsoSettings } from "../config/sso-settings.js";
 import { replaceFile } from "../util/files.js";
 import type { Log } from "../util/log.js";
 
-/** Contains a hash of the flags, a space, and since when the node has them. */
+/** The file contains a hash of the flags, a space, and the time at which they last changed. */
 const fileName = "sso-flags";
 
 /**
- * When the flags of single sign-on last changed on this node, in Unix milliseconds. 0: never. Sessions from before stay
- * ended when the flags are changed back. A node without an issuer notes them too, because an admin can set one at run time.
+ * Returns when this node's single sign-on flags last changed, in Unix milliseconds, or 0 if they never did. Older
+ * sessions stay invalid even if the flags are changed back. A node without an issuer records its flags too, because an
+ * admin can set an issuer at run time.
  */
 export async function flagsSinceMs(dataDir: string, flags: SsoSettings, nowMs: number, log: Log): Promise<number> {
   const known = await readFile(join(dataDir, fileName), "utf8").catch(() => undefined);

@@ -1,3 +1,5 @@
+// Tests the client of the OpenID Connect provider.
+
 import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";

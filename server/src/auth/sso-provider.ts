@@ -1,3 +1,5 @@
+// Talks to the OpenID Connect provider: it discovers the provider's endpoints, runs sign-ins and verifies tokens.
+
 import { JwksVerifier, TokenRejected, type VerifiedToken } from "@corvo/identity";
 import { RpcError, rejected, SharedLimit } from "@corvo/transport";
 import { EncryptJWT, jwtDecrypt } from "jose";
@@ -6,14 +8,17 @@ import type { SsoSettings } from "../config/sso-settings.js";
 import { clockSkewMs } from "./sso-token-users.js";
 
 const timeoutSeconds = 5;
-/** The provider's addresses are read again after this time. */
+/** The provider's discovery document is fetched again after this time. */
 const metadataMs = 3_600_000;
-/** How long a person may take to sign in. */
+/** How long a user may take to sign in. */
 const signInSeconds = 600;
-/** Sign-ins that wait for the provider. They need no credential; each keeps its request, and a connection while its code is exchanged. */
+/**
+ * The maximum number of sign-ins that may wait for the provider. Anyone can start one, and each holds a request and
+ * possibly a connection.
+ */
 const waitingMax = 128;
 
-/** A sign-in on its way through the provider. */
+/** The state of a sign-in, which the browser keeps in an encrypted cookie while it is at the provider. */
 interface Transaction {
   state: string;
   nonce: string;
@@ -21,7 +26,7 @@ interface Transaction {
   page: string;
 }
 
-/** The OpenID provider. Only this file and `@corvo/identity` load `jose`, which takes long. */
+/** A client of the OpenID provider. Only this file and `@corvo/identity` import `jose`, which is slow to load. */
 export class Provider {
   readonly verifier: JwksVerifier;
   private metadata: Promise<oidc.Configuration> | undefined;
@@ -42,7 +47,10 @@ export class Provider {
     });
   }
 
-  /** Begins a sign-in. Returns the page of the provider, and a text that only this cluster can read. `client`: its network. */
+  /**
+   * Begins a sign-in. Returns the provider's URL for the browser, and the sign-in's state, encrypted with `secret`.
+   * `client` is the caller's network.
+   */
   async begin(page: string, secret: Uint8Array, client: string): Promise<{ url: string; transaction: string }> {
     const configuration = await this.ask(client, () => this.configuration());
     const verifier = oidc.randomPKCECodeVerifier();
@@ -62,7 +70,7 @@ export class Provider {
     return { url: url.href, transaction: text };
   }
 
-  /** Exchanges the code that the provider has added to the address of the page. */
+  /** Finishes a sign-in by exchanging the authorization code in `address` for a verified ID token. */
   async finish(address: URL, transaction: string, secret: Uint8Array, client: string): Promise<VerifiedToken> {
     const begun = await this.open(transaction, secret);
     const expected = new URL(begun.page);
@@ -72,12 +80,12 @@ export class Provider {
     return this.ask(client, async () => {
       const configuration = await this.configuration();
       const tokens = await oidc.authorizationCodeGrant(configuration, address, { ...checks, idTokenExpected: true });
-      // openid-client trusts the connection to the provider. The signature is checked like that of any token.
+      // openid-client relies on the connection to the provider, so we verify the signature as for any other token.
       return this.verifier.verify(tokens.id_token!);
     });
   }
 
-  /** Counts a sign-in while it waits for the provider. */
+  /** Runs a request to the provider within the limit on waiting sign-ins, and converts its errors. */
   private async ask<T>(client: string, question: () => Promise<T>): Promise<T> {
     if (!this.waiting.add([client], 1))
       throw rejected("OVERLOADED", "Too many sign-ins are waiting for the identity provider. Try again shortly.", {
@@ -136,7 +144,10 @@ function missingKeys(issuer: string): never {
   throw new Error(`${issuer} does not publish its signing keys (jwks_uri)`);
 }
 
-/** Keeps apart what the provider refuses, for example a used code, and a provider that does not respond. */
+/**
+ * Throws the error for a failed sign-in. It distinguishes a rejection, such as for a used code, from a provider that
+ * does not respond.
+ */
 function throwRefusal(cause: unknown): never {
   if (cause instanceof RpcError) throw cause;
   if (cause instanceof oidc.AuthorizationResponseError || cause instanceof oidc.ResponseBodyError) {
@@ -151,7 +162,7 @@ function throwRefusal(cause: unknown): never {
   });
 }
 
-/** openid-client hides the reason in `cause`. */
+/** Returns an error's message with those of its causes, where openid-client puts the actual reason. */
 function reasonOf({ message, cause }: Error): string {
   return cause instanceof Error ? `${message}: ${reasonOf(cause)}` : message;
 }

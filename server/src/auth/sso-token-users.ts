@@ -1,3 +1,5 @@
+// Verifies the bearer tokens of an OpenID Connect provider, and caches the results.
+
 import type { VerifiedToken } from "@corvo/identity";
 import { keyBytesMax } from "@corvo/protocol";
 import { type RpcError, rejected } from "@corvo/transport";
@@ -6,30 +8,32 @@ import type { ProviderWaits } from "./provider-waits.js";
 import type { Provider } from "./sso-provider.js";
 import { type SsoUser, userOf } from "./sso-user.js";
 
-/** Who sent a token, or why it is refused. */
+/** The user who sent a token, or the reason why the token is rejected. */
 export type SignedIn =
   | {
       readonly person: SsoUser;
-      /** Unix milliseconds; 0: never. */
+      /** When the token expires, in Unix milliseconds, or 0 if it never does. */
       readonly expiresAtMs: number;
-      /** The settings that gave the person its roles. */
+      /** The settings that gave the user their roles. */
       readonly settings: SsoSettings;
     }
   | {
       readonly refusal: RpcError;
-      /** True: the provider has not issued this token. */
+      /** This is true if the request counts as a guessed credential, because the provider did not issue the token. */
       readonly isGuess: boolean;
     };
 
-/** Tolerated difference between the clocks of provider and server. */
+/** The tolerated difference between the provider's clock and the server's. */
 export const clockSkewMs = 60_000;
-/** A token is checked again after this time, because the provider may have withdrawn its key. */
+/** A valid token is verified again after this time, because the provider may have withdrawn its signing key. */
 const knownMs = 300_000;
-/** A refused token is checked again after this time, because clocks, keys and settings change. */
+/** A rejected token is verified again after this time, because clocks, keys and settings can change. */
 const rejectedMs = 10_000;
 const tokensMax = 10_000;
 
-/** The people behind the tokens of an OpenID provider. A signature is checked once, not for each call. */
+/**
+ * Maps an OpenID provider's tokens to their users. Results are cached, so a signature is not verified for every call.
+ */
 export class TokenUsers {
   private readonly known = new Map<string, { signedIn: SignedIn; untilMs: number }>();
   private readonly checking = new Map<string, Promise<SignedIn>>();
@@ -41,13 +45,13 @@ export class TokenUsers {
     private readonly waits: ProviderWaits,
   ) {}
 
-  /** Loaded on demand: servers without single sign-on start faster. */
+  /** The provider's client is loaded on first use, so that servers without single sign-on start faster. */
   get provider(): Promise<Provider> {
     this.loaded ??= import("./sso-provider.js").then(({ Provider }) => new Provider(this.settings, this.nowMs));
     return this.loaded;
   }
 
-  /** Never rejects. */
+  /** Returns a token's user, or the reason why it is rejected. A returned promise never rejects. */
   find(token: string, peer: string): SignedIn | Promise<SignedIn> {
     if (token.length > keyBytesMax)
       return {
@@ -77,12 +81,12 @@ export class TokenUsers {
       if (!(cause instanceof TokenRejected))
         return { refusal: rejected("UNAVAILABLE", (cause as Error).message, { retryAfterMs: 1000 }), isGuess: false };
       const refusal = rejected("UNAUTHENTICATED", `${cause.message}; sign in again`);
-      // Invented tokens are not kept: they would push out those of people.
+      // Forged tokens are not cached, because they would evict the tokens of real users.
       return cause.signed ? this.remember(token, { refusal, isGuess: false }, rejectedMs) : { refusal, isGuess: true };
     }
   }
 
-  /** Who a valid token belongs to. */
+  /** Returns the user of a verified token, or an error if its claims give no access. */
   userOf(verified: VerifiedToken): SignedIn {
     try {
       return {

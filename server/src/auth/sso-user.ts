@@ -1,28 +1,35 @@
+// Derives a user's name, namespaces and roles from a token's claims or a SAML proxy's headers.
+
 import type { VerifiedToken } from "@corvo/identity";
 import { namespacePattern } from "@corvo/protocol";
 import { readGrant, type SsoSettings } from "../config/sso-settings.js";
 import { defaultNamespace, Identity } from "./principal.js";
 
-/** A person whom an identity provider or a SAML proxy knows. */
+/** A user whom an identity provider or a SAML proxy has authenticated. */
 export interface SsoUser {
-  /** Differs for all people of all providers. */
+  /** This ID is unique across all providers. */
   readonly id: string;
-  /** For log and audit. */
+  /** The user's name in the server log and the audit log. */
   readonly name: string;
-  /** Its roles by namespace, at least one. */
+  /** The user's roles by namespace. There is at least one role. */
   readonly roles: Readonly<Record<string, readonly string[]>>;
 }
 
-/** spec/rest.md §2.4. Throws an error for people if the token gives no access. */
+/**
+ * Returns the user that a token describes. Roles in the token's own claims take precedence over those of its groups,
+ * and the default role applies if there are neither. If the token gives no access, it throws an error whose message is
+ * meant for the user.
+ */
 export function userOf({ issuer, subject, claims }: VerifiedToken, settings: SsoSettings): SsoUser {
-  const isUnverified = claims.email_verified === false || claims.email_verified === "false"; // some providers send texts
+  // Some providers send this claim as a string.
+  const isUnverified = claims.email_verified === false || claims.email_verified === "false";
   const name = [isUnverified ? "" : claims.email, claims.preferred_username, subject]
     .filter((one): one is string => typeof one === "string" && one !== "")[0]
     .slice(0, 255);
   // A claim with a generic name such as `role` may be meant for another application, so it counts only if a flag names it.
   const namespaceClaims = ["corvo_namespace", settings.namespaceClaim].filter((claim) => claim !== "");
   const roleClaims = ["corvo_role", settings.roleClaim].filter((claim) => claim !== "");
-  // Treating a malformed claim as absent would give the person the namespace `default`, or the roles of their groups.
+  // Treating a malformed claim as absent would give the user the namespace `default`, or the roles of their groups.
   for (const claim of [...namespaceClaims, ...roleClaims])
     if (claims[claim] === "" || typeof (claims[claim] ?? "") !== "string")
       throw new Error(
@@ -58,9 +65,9 @@ function textsIn(value: unknown): string[] {
   return [value].flat().filter((one): one is string => typeof one === "string" && one !== "");
 }
 
-/** The claim with this name, or the value at this path, because Keycloak nests roles. */
+/** Returns the groups in a claim. The name can also be a dotted path, because Keycloak nests its roles. */
 function groupsIn(claims: VerifiedToken["claims"], claim: string): string[] {
-  // At some providers, people can enter any address.
+  // An unverified email address gives no roles, because some providers let users enter any address.
   if (claim === "email" && claims.email_verified !== true) return [];
   if (Object.hasOwn(claims, claim)) return textsIn(claims[claim]);
   const inside = (value: unknown, name: string): unknown =>
@@ -71,7 +78,8 @@ function groupsIn(claims: VerifiedToken["claims"], claim: string): string[] {
 }
 
 function rolesOfGroups(groups: readonly string[], { groupRoles }: SsoSettings, own: string): Record<string, string[]> {
-  const roles: Record<string, string[]> = Object.create(null); // a namespace may be called "constructor"
+  // The object has no prototype, because a namespace may be called "constructor".
+  const roles: Record<string, string[]> = Object.create(null);
   for (const group of groups.filter((one) => Object.hasOwn(groupRoles, one))) {
     for (const { role, namespace = own } of groupRoles[group].map(readGrant)) (roles[namespace] ??= []).push(role);
   }
@@ -79,7 +87,7 @@ function rolesOfGroups(groups: readonly string[], { groupRoles }: SsoSettings, o
   return roles;
 }
 
-/** The person behind a SAML proxy, from its headers (spec/rest.md §2.4). Undefined: there are none. */
+/** Returns the user that a SAML proxy's headers describe, or undefined if there are no such headers. */
 export function samlUser(header: (name: string) => string | undefined): SsoUser | undefined {
   const subject = header("x-corvo-saml-subject")?.trim();
   if (subject === undefined || subject === "") return undefined;
@@ -95,13 +103,15 @@ export function samlUser(header: (name: string) => string | undefined): SsoUser 
   };
 }
 
-/** An identity has one role by which it is shown: the strongest. */
+/** The built-in roles, strongest first. A user's strongest role becomes the main role of their identity. */
 const strongest = ["admin", "operator", "app", "worker", "readonly"];
 
 /**
- * The namespace whose roles apply to a call. `wanted`: the one that the call names. Who has no role there keeps those of
- * another namespace, and the call is rejected unless the person is admin of all. `default` comes last, and the order of
- * the roles does not count: the operators of `default` give its roles, and must not make another tenant's jobs go there.
+ * Returns the namespace whose roles apply to a user's call. An admin of `default` always acts with that role. Other
+ * users get the namespace `wanted` if they have a role there.
+ *
+ * Otherwise they get their first namespace in alphabetical order, with `default` last. Operators of `default` can grant
+ * roles in it, and doing so must not redirect another tenant's jobs there.
  */
 export function namespaceOf({ roles }: SsoUser, wanted: string): string {
   const isOverAll = roles[defaultNamespace]?.includes("admin") === true;
@@ -114,7 +124,7 @@ export function namespaceOf({ roles }: SsoUser, wanted: string): string {
   );
 }
 
-/** What a person may do in one of its namespaces. `settings`: those that gave it its roles. */
+/** Returns a user's identity in one of their namespaces. `settings` are the settings that gave the user their roles. */
 export function identityIn(namespace: string, person: SsoUser, expiresAtMs: number, settings: object): Identity {
   const identity = new Identity("sso", person.id, settings);
   identity.name = person.name;

@@ -1,3 +1,5 @@
+// Tests the token buckets that enforce rate limits.
+
 import { expect, test } from "vitest";
 import { RateLimiter } from "./token-buckets.js";
 

@@ -1,6 +1,8 @@
+// Implements rate limits with token buckets, and builds the error for a caller who exceeds one.
+
 import { type RpcError, rejected } from "@corvo/transport";
 
-/** Calls per second and concurrent calls, for reads and for writes. */
+/** The sustained rate in calls per second and the burst size, for reads and for writes. */
 export interface Limits {
   readRps: number;
   readBurst: number;
@@ -8,7 +10,7 @@ export interface Limits {
   writeBurst: number;
 }
 
-/** One token bucket. */
+/** A token bucket, which starts full and refills at a constant rate. */
 export class Bucket {
   private tokens = Number.POSITIVE_INFINITY;
   private sinceMs = 0;
@@ -30,25 +32,25 @@ export class Bucket {
   }
 }
 
-/** The buckets of one client for reads and writes. */
+/** Holds one client's buckets for reads and for writes. */
 class Client {
   readonly read = new Bucket();
   readonly write = new Bucket();
 }
 
-/** How often the clients whose buckets are full are forgotten. */
+/** Clients whose buckets are full are forgotten at this interval. */
 const sweepIntervalMs = 10 * 60_000;
-/** Above this, the client that came first is removed. If it still calls, it begins with full buckets. */
+/** With more clients than this, the oldest is forgotten. If it calls again, it starts with full buckets. */
 const clientsMax = 100_000;
 
-/** Token buckets per client and kind of call (spec/rest.md §3). */
+/** Keeps a token bucket for each client's reads, and another for its writes. */
 export class RateLimiter {
   private clients = new Map<string, Client>();
   private sweptMs = 0;
 
   constructor(private readonly nowMs: () => number) {}
 
-  /** Undefined: the call is allowed. */
+  /** Takes `cost` tokens from a client's bucket. Returns an error if there are too few, and otherwise undefined. */
   spend(client: string, kind: "read" | "write", cost: number, limits: Limits): RpcError | undefined {
     const nowMs = this.nowMs();
     if (nowMs - this.sweptMs > sweepIntervalMs) this.sweep(nowMs);
@@ -72,8 +74,8 @@ export class RateLimiter {
 }
 
 /**
- * REST: 429 with `Retry-After: 1`, as in v0.3. RPC: `resource_exhausted` with the delay in both details that clients
- * support.
+ * Returns the error for an exceeded rate limit. REST sends it as 429, by default with `Retry-After: 1` as in Corvo 0.3.
+ * RPC sends `resource_exhausted`, with the delay both in Corvo's error detail and in `google.rpc.RetryInfo`.
  */
 export function rateLimited(waitMs: number, message = "rate limit exceeded", restRetryAfter = "1"): RpcError {
   const ms = Math.max(1, Math.min(Math.ceil(waitMs), 3_600_000));
@@ -84,7 +86,7 @@ export function rateLimited(waitMs: number, message = "rate limit exceeded", res
   });
 }
 
-/** google.rpc.RetryInfo: `Duration retry_delay = 1`. */
+/** Encodes a `google.rpc.RetryInfo` message, whose only field is `Duration retry_delay = 1`. */
 function retryInfo(ms: number): Uint8Array {
   const duration = [0x08, ...varint(Math.floor(ms / 1000)), 0x10, ...varint((ms % 1000) * 1_000_000)];
   return Uint8Array.from([0x0a, duration.length, ...duration]);

@@ -1,3 +1,5 @@
+// Tests the functions that read fields from requests that have not been decoded.
+
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, it } from "vitest";
 import { countOf } from "./wire.js";

@@ -1,3 +1,6 @@
+// Reads single fields from encoded requests, so that authorization can check a batch's size or a guarded field before
+// the handler runs.
+
 import type { DescField, DescMessage, MessageShape } from "@bufbuild/protobuf";
 import * as codeq from "@corvo/gen/codeq/v1/task_pb.js";
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
@@ -10,10 +13,10 @@ import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { RpcError } from "@corvo/transport";
 import { decode } from "../util/messages.js";
 
-/** A number in a request. Undefined: the request is malformed. */
+/** Reads a number from an encoded request, or returns undefined if the request is malformed. */
 export type Count = (request: Uint8Array) => number | undefined;
 
-/** A reader keeps its lists as long as they ever were, so longer requests get one of their own. */
+/** A request larger than this gets its own reader, because a reader's lists never shrink once they have grown. */
 const sharedBytesMax = 256 * 1024;
 
 function counter<R extends { read(buf: Uint8Array): R }>(Reader: new () => R, count: (reader: R) => number): Count {
@@ -28,7 +31,7 @@ function counter<R extends { read(buf: Uint8Array): R }>(Reader: new () => R, co
   };
 }
 
-/** The same for handlers that read with protobuf-es. */
+/** Creates a counter for a method whose handler decodes its request with protobuf-es. */
 function decoding<M extends DescMessage>(schema: M, count: (request: MessageShape<M>) => number): Count {
   return (request) => {
     try {
@@ -66,8 +69,8 @@ const counters = new Map<DescField, Count>([
 ]);
 
 /**
- * Reads the length of a list or a text, or the value of a number field. It uses the readers of the handlers: with
- * another parser, a request could mean one thing to authorization and another to its handler.
+ * Returns a function that reads the length of a list or a string, or the value of a number or a flag. It uses the same
+ * parser as the handler, because a request could otherwise mean one thing to authorization and another to its handler.
  */
 export function countOf(field: DescField): Count {
   const count = counters.get(field);

@@ -1,26 +1,29 @@
+// Slows down brute-force attacks on API keys and the admin password by blocking the addresses that they come from.
+
 import { createHash } from "node:crypto";
 import type { RpcError } from "@corvo/transport";
 import { clientNetwork } from "../util/addresses.js";
 import { Bucket, rateLimited } from "./token-buckets.js";
 
-/** Number of different wrong credentials that a client may send at once, and per second after that. */
+/** How many different wrong credentials a client may send in a burst, and how many per second after that. */
 export const guesses = { burst: 20, rps: 10 / 60 };
 /**
- * Same for all wrong credentials, including repeated ones. It is higher, so that a few workers with a deleted key do
- * not block others with the same address.
+ * The limit for all wrong credentials, including repeated ones. It is higher than `guesses`, so that a few workers with
+ * a deleted key do not block others at the same address.
  */
 const tries = { burst: 300, rps: 20 };
 const blockMsMin = 60_000;
 const blockMsMax = 15 * 60_000;
-/** Maximum number of clients in memory. The one without activity for the longest time is removed first. */
+/** The maximum number of clients that are tracked. The one that has been inactive for longest is forgotten first. */
 const clientsMax = 20_000;
-/** A client without wrong credentials for this time starts from the beginning. */
+/** A client's history is forgotten when it has sent no wrong credential for this long. */
 const forgetMs = 60 * 60_000;
 
+/** What is known about one client's wrong credentials and blocks. */
 class Client {
   readonly guesses = new Bucket();
   readonly tries = new Bucket();
-  /** Digests of the last different credentials. */
+  /** Digests of the client's most recent distinct wrong credentials. */
   readonly recent: string[] = [];
   seenMs = 0;
   blocks = 0;
@@ -28,12 +31,13 @@ class Client {
 }
 
 /**
- * Blocks clients that guess credentials. A blocked client is rejected even with the correct credential; otherwise it
- * could continue to guess. Each block ends, and the next one is longer. `Guard.check` exempts generated keys.
+ * Blocks clients that guess credentials. A blocked client is rejected even with a correct credential, because it could
+ * otherwise keep guessing. Each block lasts twice as long as the previous one, up to a maximum. `Guard.check` exempts
+ * generated keys.
  */
 export class WrongCredentials {
   private readonly clients = new Map<string, Client>();
-  /** 0: no client is blocked, the usual case. */
+  /** When the last block ends. It is usually 0, which means that no client is blocked. */
   private lastBlockEndsMs = 0;
 
   constructor(
@@ -41,7 +45,7 @@ export class WrongCredentials {
     private readonly onBlocked: (client: string, blockMs: number) => void,
   ) {}
 
-  /** How many ms a client is still blocked. 0: it is not blocked. */
+  /** Returns how many more milliseconds a client is blocked, or 0 if it is not blocked. */
   blockedMs(address: string): number {
     if (this.lastBlockEndsMs === 0) return 0;
     const nowMs = this.nowMs();
@@ -49,7 +53,7 @@ export class WrongCredentials {
     return Math.max(0, (this.clients.get(clientNetwork(address))?.blockedUntilMs ?? 0) - nowMs);
   }
 
-  /** Call it for each wrong credential. */
+  /** Records a wrong credential, and blocks the client if it has sent too many. */
   add(address: string, credential: string): void {
     const nowMs = this.nowMs();
     const name = clientNetwork(address);
@@ -57,7 +61,8 @@ export class WrongCredentials {
     if (client === undefined || nowMs - client.seenMs > forgetMs) client = new Client();
     client.seenMs = nowMs;
     this.clients.delete(name);
-    this.clients.set(name, client); // moves it to the end
+    // Inserting the client again moves it to the end of the map, so that it is evicted last.
+    this.clients.set(name, client);
     if (this.clients.size > clientsMax) this.clients.delete(this.clients.keys().next().value!);
     const isNew = remember(client.recent, credential);
     const tooMany =
@@ -71,7 +76,7 @@ export class WrongCredentials {
   }
 }
 
-/** False: the credential is already known. */
+/** Adds a credential's digest to `recent`, and returns false if it was already there. */
 function remember(recent: string[], credential: string): boolean {
   const digest = createHash("sha256").update(credential).digest("base64url").slice(0, 12);
   if (recent.includes(digest)) return false;
@@ -80,7 +85,7 @@ function remember(recent: string[], credential: string): boolean {
   return true;
 }
 
-/** The error for a request of a blocked client. */
+/** Returns the error for a client that is blocked for another `ms` milliseconds. */
 export function blocked(ms: number): RpcError {
   const seconds = Math.ceil(ms / 1000);
   return rateLimited(
