@@ -1,3 +1,5 @@
+// Authenticates and authorizes the callers of the codeQ-compatible API, and applies codeQ's rate limits.
+
 import { hash } from "node:crypto";
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
@@ -22,13 +24,15 @@ import { CodeqCaller, eventTypesOf, namespaceOfToken, workerScopes } from "./cal
 import type { CodeqMetrics } from "./metrics.js";
 import { staticTokensOf, verifierOf } from "./tokens.js";
 
-/** Whose token a method needs. */
+/** The kind of token that a method needs. */
 type Kind = "producer" | "worker" | "either" | "admin";
 
+/** What a method requires of its caller. */
 interface Need {
   kind: Kind;
-  /** Of workers. */
+  /** The scope that a worker's token must have. */
   scope?: string;
+  /** The rate limit that the method counts against. */
   limit?: "producer" | "worker" | "admin";
 }
 
@@ -62,17 +66,17 @@ const limited: Readonly<Record<"producer" | "worker" | "admin", LimitedOperation
   admin: "cleanup",
 };
 
-/** What a credential of Corvo must allow for as long as its stream is open. */
+/** The access that a Corvo credential must keep for as long as its stream is open. */
 export const streamAccess = {
   producer: accessOf(WorkerService.method.enqueue, restExtensions),
   worker: accessOf(WorkerService.method.fetch, restExtensions),
 };
 
-/** How long a verified token is accepted without another look. */
+/** How long a verified token is accepted before it is verified again. */
 const knownMs = 60_000;
 const knownMax = 10_000;
 
-/** See `TokenVerifier`. */
+/** A token to verify, and whether the verifier may wait for the provider's signing keys. */
 interface Check {
   token: string;
   mayWait: boolean;
@@ -84,13 +88,13 @@ interface Known {
 }
 
 /**
- * Authenticates callers of codeQ's API: by the tokens of its settings, or else by the credentials of Corvo. The answers
- * are codeQ's.
+ * Authenticates callers of the codeQ API, either by the tokens that the codeQ settings describe or by Corvo's own
+ * credentials. Errors use codeQ's messages.
  */
 export class CodeqAccess {
   private readonly producer: TokenVerifier | undefined;
   private readonly worker: TokenVerifier | undefined;
-  /** Hashes of those of producers and workers alike. */
+  /** The hashes of the static tokens of both producers and workers. */
   private readonly staticTokens: ReadonlySet<string>;
   private readonly known = new Map<string, Known>();
   readonly buckets: Readonly<Record<"producer" | "worker" | "admin" | "webhook", Buckets>>;
@@ -114,7 +118,10 @@ export class CodeqAccess {
     };
   }
 
-  /** `usual`: authenticates callers of all other methods, and those with a credential of Corvo. */
+  /**
+   * Wraps the server's authentication. `usual` still handles all other methods, and codeQ callers with a Corvo
+   * credential.
+   */
   before(usual: Authenticate): Authenticate {
     return (header, path, peer, call) => {
       const need = needs.get(path);
@@ -125,7 +132,7 @@ export class CodeqAccess {
     };
   }
 
-  /** Reports whether a request is authenticated by a token of codeQ's settings instead of a credential of Corvo. */
+  /** Reports whether a request is authenticated by a codeQ token instead of a Corvo credential. */
   needsToken(header: (name: string) => string | undefined, path: string): boolean {
     const need = needs.get(path);
     return need !== undefined && this.hasTokens(need.kind) && (header("x-api-key") ?? "") === "";
@@ -152,7 +159,7 @@ export class CodeqAccess {
       const token = bearerOf(header("authorization"));
       this.rejectGuesses(token, header, peer);
       const caller = await this.callerOf(kind, token, isAdministrator(header("x-role")), peer);
-      // Only valid tokens have buckets: a client that invents tokens cannot fill the memory with them.
+      // Only valid tokens get a bucket, so that a client cannot fill the memory by inventing tokens.
       const buckets = limit && this.buckets[limit];
       const refusal = buckets?.isOn ? buckets.refusal(this.bucketOf(token), limited[limit!]) : undefined;
       if (refusal !== undefined) return refusal;
@@ -164,7 +171,7 @@ export class CodeqAccess {
     }
   }
 
-  /** Who opened a stream with this token. Throws if it is refused. */
+  /** Authenticates the token that opens a stream, and returns the caller. Throws if the token is rejected. */
   async ofStream(kind: "producer" | "worker", token: string, call: Call): Promise<CodeqCaller> {
     try {
       if (!this.hasTokens(kind)) return await this.withKey(kind, token, call);
@@ -177,23 +184,27 @@ export class CodeqAccess {
   }
 
   /**
-   * Static tokens can be short, so those who guess them are blocked like those who guess keys of Corvo. Synchronous, because
-   * requests that come together would otherwise all be checked before the first one counts.
+   * Blocks clients that guess static tokens, which can be short, in the same way as clients that guess API keys. This
+   * must be synchronous, because concurrent requests would otherwise all be checked before the first one is counted.
    */
   private rejectGuesses(token: string, header: (name: string) => string | undefined, peer: string): void {
     const isBlocked = this.guard.blocked(header, peer);
     if (isBlocked !== undefined) throw isBlocked;
-    // A JWT is no guess: all of a provider become invalid when it replaces its keys.
+    // An invalid JWT does not count as a guess, because all of a provider's tokens become invalid when it rotates its
+    // keys.
     if (!isJwt(token) && !this.staticTokens.has(hashOf(token))) this.guard.noteWrong(token, header, peer);
   }
 
-  /** For a valid token. Without the signature of a JWT: its holder can write that in many ways, which all are valid. */
+  /**
+   * Returns the rate limit key of a valid token. It omits a JWT's signature, because the holder can encode that in many
+   * valid ways.
+   */
   private bucketOf(token: string): string {
     const whole = hashOf(token);
     return this.staticTokens.has(whole) ? whole : hashOf(token.split(".", 2).join("."));
   }
 
-  /** Who opened a stream with a credential of Corvo. It is admitted like a call that has it in its header. */
+  /** Authenticates a stream that was opened with a Corvo credential, as if the credential had been sent in a header. */
   private async withKey(kind: "producer" | "worker", key: string, call: Call): Promise<CodeqCaller> {
     const header = (name: string): string | undefined => (name === "x-api-key" ? key : call.header(name));
     const who = await this.guard.admit(header, call.peer, streamAccess[kind], call);
@@ -292,7 +303,7 @@ async function verified(verifier: TokenVerifier | undefined, { token, mayWait }:
   }
 }
 
-/** The token may be valid: for example, its provider is down. */
+/** Reports whether an error leaves open whether the token is valid, for example because its provider is down. */
 function isUndecided(cause: unknown): boolean {
   return cause instanceof RpcError && cause.reason !== "UNAUTHENTICATED";
 }
@@ -313,10 +324,13 @@ function isAdministrator(role: string | undefined): boolean {
   return role?.trim().toUpperCase() === "ADMIN";
 }
 
-/** Each is valid until its identity changes. */
+/** Caches the codeQ caller for each Corvo principal. An entry is valid until the principal's identity changes. */
 const callers = new WeakMap<Principal, CodeqCaller>();
 
-/** A caller with a credential of Corvo may do what its role allows, within its namespace. */
+/**
+ * Converts a Corvo principal to a codeQ caller, which may do what its role allows within its own namespace. Errors pass
+ * through.
+ */
 function ofCorvo(who: unknown): unknown {
   if (!(who instanceof Principal)) return who;
   const known = callers.get(who);

@@ -1,12 +1,14 @@
+// Accounts for the disk space that the files of task artifacts use, and cleans up the files of deleted tasks.
+
 import { randomUUID } from "node:crypto";
 import { mkdir, opendir, rm, statfs, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { rejected } from "@corvo/transport";
 
-/** Artifacts leave this much free, or a tenth of a smaller file system. */
+/** Artifacts always leave this much of the disk free, or a tenth of the file system if that is less. */
 const floorBytesMax = 1024 ** 3;
 
-/** The space that the files of one result take. */
+/** Records how much space the files of one result use. */
 interface Receipt {
   taskId: string;
   namespace: string;
@@ -23,18 +25,19 @@ export function deleteArtifacts(directory: string, taskId: string): Promise<void
 }
 
 /**
- * Counts the files of artifacts by namespace, and deletes those of tasks that are gone. Each result has a receipt: an empty
- * file whose name says it all. Receipts are kept by cluster, because codeQ and other servers may use the same directory.
+ * Counts the size of artifact files by namespace, and deletes the files of tasks that no longer exist. Each result has
+ * a receipt, which is an empty file whose name holds the task ID, the namespace and the size. Each cluster has its own
+ * folder of receipts, because codeQ and other servers may share the directory.
  */
 export class ArtifactSpace {
   private readonly receipts: string;
   private counted: { term: number; bytes: Promise<Map<string, number>> } | undefined;
-  /** Of files that are being written. The file system may not count them yet. */
+  /** The size of the files that are being written, which the file system may not count yet. */
   private writingBytes = 0;
-  /** Receipts whose tasks the last sweep did not find. */
+  /** The receipts whose tasks the previous sweep did not find. */
   private missing = new Set<string>();
 
-  /** `term`: changes when another node may have written. */
+  /** The value of `term` must change whenever another node may have written files, so that they are counted again. */
   constructor(
     readonly directory: string,
     clusterId: string,
@@ -45,9 +48,9 @@ export class ArtifactSpace {
   }
 
   /**
-   * Calls `write` if there is space, and returns a function that gives it back. As with memory, a namespace may hold at most as
-   * much as stays free, so some is always left for others. `replaces`: it overwrites files, which cannot be undone, so the
-   * space stays taken.
+   * Reserves space, calls `write`, and returns a function that releases the space. A namespace may use at most as much
+   * as remains free, so some space is always left for others. Set `replaces` if `write` overwrites files. That cannot
+   * be undone, so the space is then not released.
    */
   async take(receipt: Receipt, write: () => Promise<void>, replaces = false): Promise<() => Promise<void>> {
     const { taskId, namespace, bytes } = receipt;
@@ -58,7 +61,7 @@ export class ArtifactSpace {
     const release = async (): Promise<void> => {
       if (!isFinal) await this.remove(name, receipt, held);
     };
-    // Before the next wait, so that results that come together see each other.
+    // The space is counted before the next `await`, so that concurrent results see each other's reservations.
     const own = (held.get(namespace) ?? 0) + bytes;
     held.set(namespace, own);
     const writing = (this.writingBytes += bytes);
@@ -84,8 +87,8 @@ export class ArtifactSpace {
   }
 
   /**
-   * Deletes the files of tasks that two sweeps in a row have not found. One is not enough, because a leader learns
-   * late that it was replaced. Calls must not overlap.
+   * Deletes the files of tasks that two consecutive sweeps have not found. One sweep is not enough, because a leader
+   * may not know yet that it has been replaced. Calls must not overlap.
    */
   async sweep(mayExist: (taskId: string, namespace: string) => Promise<boolean>, stop?: AbortSignal): Promise<void> {
     const before = this.missing;
@@ -105,7 +108,7 @@ export class ArtifactSpace {
     await rm(join(this.receipts, name), { force: true });
   }
 
-  /** Bytes by namespace. */
+  /** Returns how many bytes each namespace uses. */
   private held(): Promise<Map<string, number>> {
     const term = this.term();
     if (this.counted?.term !== term) {

@@ -1,3 +1,5 @@
+// Regularly deletes the artifact files of tasks that no longer exist.
+
 import { repeat } from "@corvo/protocol";
 import { callerFrom } from "../rpc/context.js";
 import { findJobOf } from "../rpc/find-job.js";
@@ -5,7 +7,9 @@ import type { Closable } from "../util/closers.js";
 import type { CodeqDeps } from "./deps.js";
 import { jobIdOf } from "./ids.js";
 
-/** The leader of a shard deletes the files of jobs that are gone, whether retention or any kind of deletion has removed them. */
+/**
+ * Starts the sweeps. A shard's leader deletes the files of its jobs, whether retention or a deletion has removed them.
+ */
 export function startArtifactSweeps(ofShards: readonly CodeqDeps[]): Closable {
   const [{ artifactSpace, namespaces, options, log, clock }] = ofShards;
   const stop = new AbortController();
@@ -14,7 +18,8 @@ export function startArtifactSweeps(ofShards: readonly CodeqDeps[]): Closable {
     if (!deps.replica.serving) return true;
     return findJobOf(deps, () => callerFrom(undefined), jobIdOf(taskId)).then(
       (job) => job !== undefined || !deps.replica.serving,
-      () => true, // a job that cannot be read keeps its files
+      // A job that cannot be read keeps its files.
+      () => true,
     );
   };
   let running: Promise<void> | undefined;

@@ -1,3 +1,5 @@
+// Stores the artifacts that a worker sends with a task's result, either as files or, in a cluster, with the job itself.
+
 import { lstat, mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -16,17 +18,21 @@ export interface ArtifactToStore {
   contentType?: string;
 }
 
+/** Where a caller's artifacts are stored. */
 interface Place {
   space: ArtifactSpace;
-  /** For which the files count. */
+  /** The namespace whose share of the disk the files count against. */
   namespace: string;
-  /** True: other nodes answer for the task, too. */
+  /** This is true in a cluster, where other nodes may serve the task too. */
   inCluster?: boolean;
-  /** True: other nodes do not have the directory. */
+  /** This is true if the directory is not shared with other nodes. */
   isLocal?: boolean;
 }
 
-/** No setting, and codeQ's default, which its settings often repeat. */
+/**
+ * The settings that mean a directory on this node only: none at all, and codeQ's default, which configurations often
+ * repeat.
+ */
 const localDirectories = ["", "/tmp/codeq-artifacts"];
 
 export function placeOf({ artifactSpace, membership, options }: CodeqDeps, call: Call): Place {
@@ -34,15 +40,24 @@ export function placeOf({ artifactSpace, membership, options }: CodeqDeps, call:
   return { space: artifactSpace, namespace: codeqCaller(call).namespace, inCluster: membership !== undefined, isLocal };
 }
 
-/** Of all contents that are stored with one job, in base64. The checkpoint of a failed one has them, beside the error. */
+/**
+ * The maximum total size, in Base64, of the artifacts that are stored with one job. A failed task keeps them in its
+ * checkpoint, along with its error.
+ */
 const withJobBytesMax = 176 * 1024;
-/** Of all files of one task. It can have several results: an administrator can make an ended task run again. */
+/**
+ * The maximum total size of one task's files. They can come from several results, because an admin can run a finished
+ * task again.
+ */
 const taskBytesMax = 64 * 1024 * 1024;
-/** Of one name. Each part but the last is a directory, which takes space, too. */
+/** The maximum number of path segments in an artifact's name. Each directory uses disk space too. */
 const namePartsMax = 8;
-/** Node takes quadratic time to resolve a path. */
+/** An artifact's name is limited because Node takes quadratic time to resolve a path. */
 const nameLengthMax = 1024;
-/** What each file, directory and receipt counts beside its content. Usual file systems have one inode for so many bytes. */
+/**
+ * Each file, directory and receipt counts this much in addition to its content. Common file systems have one inode per
+ * 16 KiB.
+ */
 const entryBytes = 16 * 1024;
 
 interface ArtifactFile {
@@ -52,9 +67,9 @@ interface ArtifactFile {
 }
 
 export interface StoredArtifacts {
-  /** Where they are, in the given order. */
+  /** The name and URL of each artifact, in the order in which they were sent. */
   artifacts: StoredArtifact[];
-  /** For a result that was refused: deletes what was added to the files of the task. */
+  /** Deletes the files that were added. Call it if the result is rejected. */
   discard(): Promise<void>;
 }
 
@@ -97,9 +112,9 @@ function partsOf(folder: string, path: string): number {
 }
 
 /**
- * Checks the artifacts of a result, and chooses their places. One with a URL stays there; one without content is left out. In a
- * cluster, contents are stored with the job as `data:` URLs, so every node has them. Those that do not fit need a directory that
- * the nodes share.
+ * Validates a result's artifacts and decides where each one goes. An artifact with a URL is not copied, and one with
+ * neither a URL nor content is left out. In a cluster, content is stored with the job as a `data:` URL, so that every
+ * node has it. Content that does not fit there needs a directory that all nodes share.
  */
 function planned(
   { inCluster, isLocal }: Place,
@@ -137,7 +152,9 @@ function planned(
   return { artifacts, files };
 }
 
-/** Bytes of a file, or of a directory (0) and all that it contains, by path. Empty: it cannot be found. */
+/**
+ * Returns the size of every file at or below a path. Directories have size 0, and a missing path gives an empty map.
+ */
 async function sizesIn(path: string, sizes = new Map<string, number>()): Promise<Map<string, number>> {
   const found = await lstat(path).catch(() => undefined);
   if (found === undefined) return sizes;
@@ -147,7 +164,7 @@ async function sizesIn(path: string, sizes = new Map<string, number>()): Promise
 }
 
 function decoded(name: string, contentBase64: string): Buffer {
-  // Line breaks stay: the decoder skips them faster than they can be removed.
+  // Line breaks are left in, because the decoder skips them faster than we could remove them.
   if (!/^[A-Za-z0-9+/\r\n]*(=[\r\n]*){0,2}$/.test(contentBase64))
     throw wrong(`artifact "${name}": the content is not base64`);
   return Buffer.from(contentBase64, "base64");

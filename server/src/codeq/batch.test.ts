@@ -1,3 +1,5 @@
+// Tests how the items of a codeQ batch are executed.
+
 import { setImmediate } from "node:timers/promises";
 import { formatJobId, systemClock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
@@ -7,7 +9,7 @@ import { failRemaining } from "./batch.js";
 import type { CodeqDeps } from "./deps.js";
 import { findLikelyLive } from "./find-task.js";
 
-/** Work that takes a turn of the event loop. Counts how much of it runs at a time. */
+/** Creates work that takes one turn of the event loop, and counts how many calls of it overlap. */
 class Slow {
   running = 0;
   most = 0;

@@ -1,15 +1,21 @@
+// Executes codeQ's batch requests. A batch is tried as one command first, and its items are executed separately if that
+// is rejected.
+
 import { Verb } from "@corvo/protocol";
 import { type Call, RpcError, rejected } from "@corvo/transport";
 import { executeOwn } from "../rpc/commands.js";
 import { endOfBatch } from "../tracing/spans.js";
 import type { CodeqDeps } from "./deps.js";
 
-/** After these codes, the command may have been executed, or no other one would be. */
+/**
+ * After an error with one of these codes, the items are not tried separately. The command may have been executed, or
+ * any other command would fail too.
+ */
 const final = new Set(["unknown", "internal", "unavailable"]);
 
 /**
- * Executes one command for many items. Undefined: it was refused and has changed nothing. Each item needs a command of its
- * own then, because it succeeds or fails on its own.
+ * Executes one command for many items. Returns undefined if the command was rejected and changed nothing. Each item
+ * then needs its own command, because codeQ's items succeed or fail independently.
  */
 export async function executeBatch(
   deps: CodeqDeps,
@@ -29,12 +35,12 @@ export async function executeBatch(
   }
 }
 
-/** Items of one batch that run at a time. */
+/** The maximum number of a batch's items that run at the same time. */
 const runningMax = 64;
 
 /**
- * Fills in the missing answers of a batch, in order. Each item can copy a whole job, however short it is itself, so they take
- * turns with the reads of other clients. Throws when the call has ended.
+ * Fills in a batch's missing responses by calling `respond` for each, in order. Even a short item can copy a whole job,
+ * so the items take turns with other clients' reads. Throws if the caller has disconnected.
  */
 export async function failRemaining<T>(
   { readTurns }: CodeqDeps,

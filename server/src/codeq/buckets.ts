@@ -1,3 +1,5 @@
+// Implements the rate limits of the codeQ settings with token buckets.
+
 import { type RpcError, rejected } from "@corvo/transport";
 import type { BucketSettings } from "../config/codeq/settings.js";
 
@@ -6,13 +8,13 @@ interface Bucket {
   atMs: number;
 }
 
-/** What rate limits count, under codeQ's names. */
+/** The operations that rate limits count, under codeQ's names. */
 export type LimitedOperation = "create_task" | "claim" | "cleanup" | "queue_ready" | "task_result";
 
-/** Buckets are forgotten when they are full again. */
+/** After this many requests, the buckets that have refilled completely are forgotten. */
 const checkedEvery = 1000;
 
-/** Token buckets for one kind of requests: one for each token, or for each URL. */
+/** The token buckets for one kind of request. There is one bucket for each caller's token, or for each webhook URL. */
 export class Buckets {
   private readonly all = new Map<string, Bucket>();
   private spent = 0;
@@ -21,16 +23,16 @@ export class Buckets {
     private readonly scope: string,
     private readonly settings: BucketSettings,
     private readonly nowMs: () => number,
-    /** A bucket was empty. */
+    /** Called whenever a request finds its bucket empty. */
     private readonly onLimit: (scope: string, operation: LimitedOperation) => void,
   ) {}
 
-  /** False: there is no limit. */
+  /** Reports whether a limit is configured. */
   get isOn(): boolean {
     return this.settings.requestsPerMinute > 0 && this.settings.burstSize > 0;
   }
 
-  /** Undefined: the request may go on. */
+  /** Counts a request, and returns an error if it exceeds the limit. */
   refusal(key: string, operation: LimitedOperation): RpcError | undefined {
     const waitMs = this.waitMs(key, operation);
     if (waitMs === 0) return undefined;
@@ -41,7 +43,10 @@ export class Buckets {
     });
   }
 
-  /** Takes a token. 0: there was one. Otherwise the time until there is one, and nothing is taken. */
+  /**
+   * Takes a token and returns 0. If the bucket is empty, it takes nothing and returns the milliseconds until the next
+   * token.
+   */
   waitMs(key: string, operation: LimitedOperation): number {
     if (!this.isOn) return 0;
     const { requestsPerMinute, burstSize } = this.settings;

@@ -1,3 +1,5 @@
+// Lets a long-lived call, such as a stream, run many short operations without accumulating their abort handlers.
+
 import type { Call } from "@corvo/transport";
 
 interface Shared {
@@ -5,7 +7,10 @@ interface Shared {
   over: boolean;
 }
 
-/** Runs parts of a call that can last for months. What a part registers is forgotten when it ends. */
+/**
+ * Runs operations as parts of a call that can last for months. The abort handlers that a part registers are removed
+ * when it ends.
+ */
 export class CallParts {
   private readonly shared: Shared = { aborts: new Set(), over: false };
 
@@ -13,13 +18,13 @@ export class CallParts {
     whole.onAbort(() => this.abort());
   }
 
-  /** Ends what waits in the parts that run, and in later ones. */
+  /** Aborts the parts that are running, and all later ones. */
   abort(): void {
     this.shared.over = true;
     for (const run of [...this.shared.aborts]) run();
   }
 
-  /** `principal`: for whom it runs. */
+  /** Runs `work` as a part of the call, on behalf of `principal`. */
   async run<T>(work: (call: Call) => Promise<T>, principal = this.whole.principal): Promise<T> {
     const part = new Part(this.whole, this.shared, principal);
     try {
@@ -30,7 +35,10 @@ export class CallParts {
   }
 }
 
-/** The whole call with another principal and its own end. `Object.create` would give each part a new class in V8. */
+/**
+ * A view of the whole call with its own principal and abort handlers. It is a class because `Object.create` would give
+ * each part a new hidden class in V8.
+ */
 class Part implements Call {
   private own: (() => void)[] | undefined;
 

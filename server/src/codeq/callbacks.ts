@@ -1,3 +1,5 @@
+// Builds the HTTP request that delivers a task's result to its webhook, in codeQ's format.
+
 import type { JobRecord, WebhookDeliveryRecord } from "@corvo/engine";
 import { namespaceIn, parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
@@ -10,8 +12,9 @@ import type { CodeqDeps } from "./deps.js";
 import { commandOf, commandTag, isTraceState, resultOf, tagsOf, traceStateTag } from "./task.js";
 
 /**
- * The callback of a task, in the form of codeQ. Undefined: the job is not a task, or its record is gone. A number: the rate limit of its
- * URL allows it after so many milliseconds. The body of each attempt is the same, its signature contains the time.
+ * Returns the callback request for a task, or undefined if the job is not a task or its record is gone. If the URL's
+ * rate limit is exhausted, it returns the number of milliseconds to wait instead. Every attempt has the same body, but
+ * a new signature, which includes the time.
  */
 export async function taskCallback(
   deps: Pick<CodeqDeps, "replica" | "archive" | "options" | "nowMs" | "codeq" | "codeqMetrics">,
@@ -42,24 +45,32 @@ export async function taskCallback(
   };
 }
 
-/** The record of a callback that was dead may have been erased. The archive reports real damage by itself. */
+/**
+ * Ignores an unreadable record, which may have been erased while its callback was a dead letter. The archive reports
+ * real damage itself.
+ */
 function ignoreErased(cause: unknown): undefined {
   if (!(cause instanceof ArchiveDamaged)) throw cause;
 }
 
-/** A callback waits for the repair of its job's record, but not for a record without any intact copy. */
+/**
+ * Ignores a record that has no intact copy left. Other damage is rethrown, so that the callback waits for the repair.
+ */
 function ignoreLost(cause: unknown): undefined {
   if (!(cause instanceof JobDamaged && cause.lostAt !== undefined)) throw cause;
 }
 
-/** The trace of the producer goes on. */
+/** Returns the headers that continue the producer's trace. */
 function traceHeaders(job: JobRecord): Record<string, string> {
   if (!isTraceparent(job.traceparent)) return {};
   const state = tagsOf(job)[traceStateTag];
   return { traceparent: job.traceparent, ...(isTraceState(state) && { tracestate: state }) };
 }
 
-/** The latest end of a job. A restore into several shards gives records other places. */
+/**
+ * Looks up a finished job's latest record by its ID. This is needed because a restore into several shards moves records
+ * to other places.
+ */
 async function endedJob({ replica }: Pick<CodeqDeps, "replica">, id: string) {
   const parsed = parseJobId(id);
   const seq = parsed && replica.engine.finishedSeq(parsed);

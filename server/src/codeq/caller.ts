@@ -1,3 +1,5 @@
+// Describes a caller of the codeQ API, and maps the claims of its token to a namespace and to event types.
+
 import type { VerifiedToken } from "@corvo/identity";
 import { namespacePattern } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
@@ -6,10 +8,10 @@ import type { CodeqSettings } from "../config/codeq/settings.js";
 
 /** What a worker may do. */
 export interface WorkerRights {
-  /** Name under which it holds tasks. */
+  /** The worker ID under which the caller holds tasks. */
   readonly id: string;
   readonly scopes: readonly string[];
-  /** Commands that it may claim and end. `*`: all. */
+  /** The commands whose tasks the worker may claim and finish. `*` means all commands. */
   readonly eventTypes: readonly string[];
 }
 
@@ -17,12 +19,14 @@ export const workerScopes = ["claim", "heartbeat", "abandon", "nack", "result", 
   (name) => `codeq:${name}`,
 );
 
-/** Who calls the API of codeQ. It reaches only its own tenant, whatever it may do elsewhere. */
+/** A caller of the codeQ API. It can access only its own tenant, even if it is an admin in Corvo's own API. */
 export class CodeqCaller extends Principal {
   constructor(
     { identity, namespace, session }: Pick<Principal, "identity" | "namespace" | "session">,
     readonly rights: WorkerRights,
-    /** True: it has a credential of Corvo, which can be revoked at any time. */
+    /**
+     * This is true if the caller has a Corvo credential, which can be revoked at any time, and false for a codeQ token.
+     */
     readonly isOfCorvo = false,
   ) {
     super(identity, namespace, session);
@@ -32,7 +36,7 @@ export class CodeqCaller extends Principal {
     return this.isOfCorvo ? super.credentialKind : "codeq_token";
   }
 
-  /** Tokens have the limits of codeQ's settings. */
+  /** Callers with a codeQ token have the rate limits of the codeQ settings instead. */
   override get hasRateLimit(): boolean {
     return this.isOfCorvo;
   }
@@ -45,13 +49,13 @@ export class CodeqCaller extends Principal {
     return false;
   }
 
-  /** Empty: the default tenant. */
+  /** The caller's tenant, which is empty for the default namespace. */
   get tenant(): string {
     return this.namespace === defaultNamespace ? "" : this.namespace;
   }
 }
 
-/** The caller of a method of codeQ. */
+/** Returns the caller of a codeQ method. Throws if the call was not authenticated as one. */
 export function codeqCaller(call: Call): CodeqCaller {
   const who = principalOf(call);
   if (!(who instanceof CodeqCaller)) throw rejected("UNAUTHENTICATED", "missing worker claims");
@@ -61,7 +65,9 @@ export function codeqCaller(call: Call): CodeqCaller {
 const tenantClaims = ["tid", "tenantId", "tenant_id", "organizationId", "organization_id"];
 const tenantPattern = /^[a-z][a-z0-9-]{1,62}$/;
 
-/** The namespace of a token. Throws if its claims contradict each other or name no possible tenant. */
+/**
+ * Returns the namespace that a token belongs to. Throws if its claims contradict each other or name an invalid tenant.
+ */
 export function namespaceOfToken({ claims, subject }: VerifiedToken, tenancy: CodeqSettings["tenancy"]): string {
   if (tenancy === "off") return defaultNamespace;
   const given = tenantClaims.filter((name) => claims[name] !== undefined && claims[name] !== null);
@@ -74,7 +80,7 @@ export function namespaceOfToken({ claims, subject }: VerifiedToken, tenancy: Co
   return tenant;
 }
 
-/** The event types of a worker's token. */
+/** Returns the event types that a worker's token lists. */
 export function eventTypesOf({ claims }: VerifiedToken): string[] {
   const { eventTypes } = claims;
   return Array.isArray(eventTypes)

@@ -1,3 +1,5 @@
+// Tests how codeQ workers claim tasks.
+
 import { setImmediate } from "node:timers/promises";
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
@@ -31,7 +33,7 @@ const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
 const method = { methodKind: "bidi_streaming" };
 const principal = new CodeqCaller({ identity: new Identity("key", "worker"), namespace: "default" }, rights);
 
-/** A server with one queue without tasks. Counts how often claims look for one. */
+/** Fakes a server with one empty queue, and counts how often claims look for queues. */
 class Idle {
   looks = 0;
   queues = [{ name: "empty", pending: 0 }];
@@ -173,7 +175,7 @@ test("a Ready lets other work run when the server stops and fetches wait no more
   expect(server.looks).toBe(1);
 });
 
-/** Opens streams of one worker that reads no answer after that to its Hello, until `read` is called. */
+/** Opens streams for a worker that reads nothing after the response to its Hello, until `read` is called. */
 function deafWorker(server = new Idle()) {
   const handler = workerStream({ ...server.deps, codeq: { ofStream: async () => principal } } as never);
   let read!: () => void;

@@ -1,3 +1,5 @@
+// Implements codeQ's claims as fetches. A task's command corresponds to a queue.
+
 import { fromBinary } from "@bufbuild/protobuf";
 import type { JobBrief } from "@corvo/engine";
 import {
@@ -21,30 +23,35 @@ import { memoryOfFetch } from "./memory.js";
 import { commandOf, queueOf } from "./task.js";
 
 export interface ClaimOptions {
-  /** Empty: the event types of the caller. */
+  /** The commands to claim tasks for. If the list is empty, the caller's event types are used. */
   commands: readonly string[];
   leaseSeconds: number;
   count: number;
   waitMs: number;
-  /** Of all tasks together. The first one is always delivered. Undefined: no limit. */
+  /** The maximum total size of the tasks, if there is one. The first task is delivered even if it is larger. */
   bytesMax?: number;
 }
 
-/** How often a claim for any command looks for new queues: now and then, or often if there is no queue yet. */
+/**
+ * How often a claim for any command looks for new queues. It uses `noQueuesMs` instead while the tenant has no queue.
+ */
 const newQueuesMs = 1000;
 const noQueuesMs = 100;
-/** Each claim of a tenant makes the pauses of its others so much longer. Together, they look 100 times a second. */
+/**
+ * Each waiting claim lengthens the pauses of its tenant's other claims by this much, so that together they look for
+ * queues at most about 100 times a second.
+ */
 const pausePerClaimMs = 10;
 
 /** Leases tasks for workers. */
 export class TaskClaims {
-  /** Claims for any command that wait, by namespace. */
+  /** The number of running claims for any command, by namespace. */
   private readonly waiting = new Map<string, number>();
   private releasing: Promise<unknown> = Promise.resolve();
 
   constructor(private readonly deps: CodeqDeps) {}
 
-  /** Leases tasks for the caller, and waits for the first one. Empty: none came in time. */
+  /** Leases tasks to the caller, and waits if there are none. Returns an empty list if none arrived in time. */
   async claim(call: Call, options: ClaimOptions): Promise<JobBrief[]> {
     const commands = allowedCommands(call, options.commands);
     checkRoomForResponse(call.principal);
@@ -58,21 +65,28 @@ export class TaskClaims {
     }
   }
 
-  /** One claim at a time, because each job needs a command: those of all claims of a stream could fill the replica's queue. */
+  /**
+   * Releases the tasks of a claim that could not be delivered. Claims are released one at a time, because each job
+   * needs a command, and all of a stream's claims together could fill the replica's queue.
+   */
   giveBackAll(call: Call, jobs: readonly JobBrief[]): Promise<unknown> {
     const one = (job: JobBrief): Promise<void> => release(this.deps, call, job.id, job.fence);
     return (this.releasing = this.releasing.then(() => Promise.allSettled(jobs.map(one))));
   }
 
-  /** Queues can appear while it waits, so it looks again and again. */
+  /**
+   * Claims tasks of any command. New queues can appear during the wait, so it repeats the fetch with a fresh list of
+   * queues.
+   */
   private async any(call: Call, options: ClaimOptions, namespace: string): Promise<JobBrief[]> {
     const { readTurns, replica, clock } = this.deps;
     const untilMs = clock.monotonicMs() + options.waitMs;
     const attempts = new CallParts(call);
     for (;;) {
-      // There can be 100,000 queues, and as many claims.
+      // Listing the queues takes a turn, because there can be 100,000 queues and as many claims.
       await readTurns.next(call);
-      this.deps.guard.checkAgain(call); // no fetch was watched while it paused
+      // The caller may have lost access between two fetches, when nothing was watching it.
+      this.deps.guard.checkAgain(call);
       const queues = busiest(this.deps, call);
       const leftMs = Math.max(0, untilMs - clock.monotonicMs());
       const others = this.waiting.get(namespace)! - 1;
@@ -86,7 +100,8 @@ export class TaskClaims {
         return [];
       });
       if (jobs.length > 0 || call.aborted || clock.monotonicMs() >= untilMs || replica.serving === false) return jobs;
-      // The fetch did not wait, as when the server stops. The next one would not either.
+      // A fetch that returns early, for example because the server is stopping, ends the claim. The next fetch would
+      // not wait either.
       if (clock.monotonicMs() - startMs < pauseMs / 2) return [];
     }
   }
@@ -98,7 +113,7 @@ export class TaskClaims {
   }
 }
 
-/** Resolves after this time, or when the caller has left. */
+/** Resolves after `ms` milliseconds, or as soon as the caller disconnects. */
 export function pause(clock: Clock, call: Call, ms: number): Promise<void> {
   return new Promise((resolve) => {
     const cancel = clock.after(ms, resolve);
@@ -109,11 +124,14 @@ export function pause(clock: Clock, call: Call, ms: number): Promise<void> {
   });
 }
 
-/** The commands to claim, in order. Undefined: any. */
+/**
+ * Returns the commands to claim, in order, or undefined for any command. Throws if the caller may not claim one of
+ * them.
+ */
 function allowedCommands(call: Call, asked: readonly string[]): readonly string[] | undefined {
   const { eventTypes } = codeqCaller(call).rights;
   const all = eventTypes.includes("*");
-  // Blank ones count: the list is kept while its claim waits.
+  // Blank commands count towards the limit too, because the list stays in memory while the claim waits.
   if (asked.length > limits.fetchQueuesMax)
     throw wrong(`a claim can list at most ${limits.fetchQueuesMax} commands; split them over several claims`);
   const commands = asked.filter((command) => command.trim() !== "");
@@ -123,7 +141,7 @@ function allowedCommands(call: Call, asked: readonly string[]): readonly string[
   return commands;
 }
 
-/** Queues of the tenant; those with tasks come first. */
+/** Returns as many of the tenant's queues as one fetch can name. Queues with pending tasks come first. */
 function busiest(deps: CodeqDeps, call: Call): string[] {
   const most = limits.fetchQueuesMax;
   const full: string[] = [];
@@ -149,7 +167,7 @@ async function lease(
   const bytes = encode(FetchBatchRequestSchema, request);
   const { command } = validated(deps, call, commandRule(Verb.FETCH_BATCH), bytes);
   const query = { queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
-  // A claim for any command is short, but its fetch names up to 100 queues.
+  // The fetch's memory is counted separately, because even a short claim can cause a fetch that names 100 queues.
   const memory = deps.codeqMemory.forClaim(call, waitMs > 0 ? memoryOfFetch(bytes.length, queues.length) : 0);
   let response: Uint8Array | undefined;
   try {
@@ -174,7 +192,7 @@ export function taskBytes({ payload, tags, queue, workerId, callbackUrl }: JobBr
   return 256 + payload.length + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);
 }
 
-/** How many of these jobs fit, at least one. */
+/** Returns how many of the jobs fit into `bytesMax`. The first job always counts as fitting. */
 function fitting(jobs: readonly JobBrief[], bytesMax: number): number {
   let bytes = 0;
   for (let i = 0; i < jobs.length; i++) {
@@ -184,8 +202,9 @@ function fitting(jobs: readonly JobBrief[], bytesMax: number): number {
   return jobs.length;
 }
 
-/** The worker does not get the task, so the attempt does not count. */
+/** Returns a task that the worker never received to its queue, without counting the attempt. */
 async function release(deps: CodeqDeps, call: Call, jobId: string, fence: number): Promise<void> {
   const request = { jobId, fence: BigInt(fence) };
-  await submit(deps, call, Verb.RELEASE, ReleaseRequestSchema, request).catch(() => {}); // its lease ends
+  // If the release fails, the task returns when its lease expires.
+  await submit(deps, call, Verb.RELEASE, ReleaseRequestSchema, request).catch(() => {});
 }

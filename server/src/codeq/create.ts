@@ -1,3 +1,5 @@
+// Creates codeQ tasks by translating them into enqueue requests.
+
 import { createHash } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
@@ -21,23 +23,23 @@ import { shortCharsMax } from "./short-fields.js";
 import { commandTag, maxAttemptsTag, queueOf, traceStateTag, turned } from "./task.js";
 import { written } from "./written.js";
 
-/** A task to add, from any protocol. */
+/** A task to create, whether it came over REST, RPC or a stream. */
 export interface NewTask {
   command: string;
-  /** JSON text. */
+  /** The payload as JSON text. */
   payload: string | Uint8Array;
   priority: number;
   webhook: string;
   maxAttempts: number;
   idempotencyKey: string;
-  /** Wins over `delaySeconds`. */
+  /** When the task should run. It takes precedence over `delaySeconds`. */
   runAt?: Timestamp | undefined;
   delaySeconds: number;
   traceParent?: string;
   traceState?: string;
 }
 
-/** A task of a batch, and its place there. */
+/** A task in a batch, with its position and its enqueue request. */
 interface Item {
   at: number;
   command: string;
@@ -45,14 +47,17 @@ interface Item {
 }
 
 const keyBytesMax = 128;
-/** Deleted tasks of one key. Each costs a command, and callers of Corvo can arrange them in a cycle. */
+/**
+ * How many deleted tasks with the same idempotency key are skipped. Each costs a command, and a caller of Corvo's own
+ * API could arrange them in a cycle.
+ */
 const deletedMax = 16;
 
-/** Adds tasks as jobs. */
+/** Enqueues a job for each new task. */
 export class TaskCreator {
   constructor(private readonly deps: CodeqDeps) {}
 
-  /** Returns the new job, or the one that has the idempotency key. */
+  /** Creates a task and returns its job. If the idempotency key is already in use, it returns the existing job. */
   async create(call: Call, task: NewTask): Promise<JobBrief> {
     const key = keyOf(task.idempotencyKey);
     let suffix = "";
@@ -60,7 +65,7 @@ export class TaskCreator {
       const id = await this.add(call, task, key === "" ? "" : key + suffix);
       const record = findBrief(this.deps, call, id) ?? (await findLikelyLive(this.deps, call, id));
       if (record !== undefined) return record;
-      // The job with this key was deleted: its place is taken by the next one.
+      // The job with this key was deleted. Its successor uses the key with the deleted job's ID appended.
       if (key === "" || suffix.endsWith(id))
         throw rejected("UNAVAILABLE", "the task was deleted immediately after it was created");
       suffix = ` ${id}`;
@@ -75,9 +80,9 @@ export class TaskCreator {
   }
 
   /**
-   * Adds tasks with one command, and returns the IDs of their jobs. If it is refused, the valid tasks share one, and then
-   * those of each queue. A task without an ID was left out, is refused, or its idempotency key is known: `createId` has
-   * its answer.
+   * Creates tasks with one command, and returns their job IDs. If that command is rejected, it tries again with only
+   * the valid tasks, and then with one command for each queue. A task gets no ID if it was left out, rejected or a
+   * duplicate, and `createId` then gives its result.
    */
   async addTogether(call: Call, tasks: readonly (NewTask | undefined)[]): Promise<(string | undefined)[]> {
     const { codeq, payloadBytesMax } = this.deps.options;
@@ -97,7 +102,10 @@ export class TaskCreator {
     return ids;
   }
 
-  /** Writes the IDs of new jobs into `ids`. False: the command was refused and has changed nothing. */
+  /**
+   * Enqueues items and writes the new jobs' IDs into `ids`. Returns false if the command was rejected and changed
+   * nothing.
+   */
   private async addItems(call: Call, items: readonly Item[], ids: (string | undefined)[]): Promise<boolean> {
     if (items.length === 0) return true;
     const request = written(encodeEnqueueBatchRequest, { jobs: items.map(({ job }) => job) });
@@ -131,7 +139,10 @@ export class TaskCreator {
   }
 }
 
-/** codeQ has one text for every bad URL. A private address works there, so that error also names the remedy. */
+/**
+ * Returns codeQ's message for an invalid webhook URL. codeQ accepts private addresses, so the error for one also
+ * explains the remedy.
+ */
 function webhookError({ message }: RpcError): string {
   return message.endsWith(privateHostText(""))
     ? message.replace(/^.*?: /, "invalid webhook url: ")
@@ -148,7 +159,7 @@ function byQueue(items: readonly Item[]): Item[][] {
   return [...queues.values()];
 }
 
-/** Why a request is not accepted. */
+/** Returns the error for an invalid request. */
 export function wrong(message: string): RpcError {
   return rejected("INVALID_VALUE", message);
 }
@@ -163,7 +174,7 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
   const queue = queueOf(command);
   if (!isCommand(command)) throw wrong("invalid command");
   let tags: Record<string, string> | undefined;
-  // A callback needs the tag, too: it says that the job is a task.
+  // A task with a webhook always gets the command tag, which tells the callback that the job is a task.
   if (command !== queue || webhook !== "") (tags ??= {})[commandTag] = command;
   if (traceState !== "") (tags ??= {})[traceStateTag] = traceState.slice(0, 512);
   const most = Math.min(maxAttempts > 0 ? maxAttempts : settings.maxAttemptsDefault, limits.attemptsMax);
@@ -193,7 +204,7 @@ function priorityWord(priority: number): string {
   return ["critical", "high", "normal"][priority] ?? String(priority);
 }
 
-/** A time that has come means at once. */
+/** Returns the fields that delay a task. A time in the past means that it runs at once. */
 function timesOf({ runAt, delaySeconds }: NewTask, nowMs: number): Pick<EnqueueRequestInit, "scheduledAt" | "delayMs"> {
   if (runAt !== undefined) return Number(runAt.seconds) * 1000 > nowMs - 1000 ? { scheduledAt: runAt } : {};
   return delaySeconds > 0 ? { delayMs: delaySeconds * 1000 } : {};
@@ -210,8 +221,8 @@ const policies: Record<BackoffPolicy, string> = {
 type Retries = Pick<EnqueueRequestInit, "retryBackoff" | "retryBaseDelayMs" | "retryMaxDelayMs">;
 
 /**
- * How long a task waits after its lease has ended. codeQ's exponential delay is the base times 2 to the power of the
- * attempt, from 1; Corvo's begins with the base.
+ * Returns the backoff that applies after a task's lease has expired. codeQ's first exponential delay is twice the base,
+ * while Corvo's is the base itself, so the base is doubled here.
  */
 function retriesOf(settings: CodeqSettings): Retries {
   const { backoffPolicy, backoffBaseSeconds, backoffMaxSeconds } = settings;
@@ -223,13 +234,13 @@ function retriesOf(settings: CodeqSettings): Retries {
   };
 }
 
-/** Long keys are hashed, so that there is room for what follows them. */
+/** Normalizes an idempotency key. A long key is hashed, which leaves room to append a job ID. */
 function keyOf(given: string): string {
   const key = given.trim();
   return key === "" || Buffer.byteLength(key) <= keyBytesMax ? key : createHash("sha256").update(key).digest("hex");
 }
 
-/** A time in RFC 3339. Undefined: it is not one. */
+/** Parses an RFC 3339 time. Returns undefined if the text is invalid. */
 export function parseTime(text: string): Timestamp | undefined {
   const isTime = /^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/.test(text);
   const ms = isTime ? Date.parse(text.toUpperCase()) : Number.NaN;

@@ -1,4 +1,5 @@
-// Declares what the API for codeQ clients needs. It translates their calls into the fetches, searches and commands of Corvo.
+// Declares what the API for codeQ clients needs. That API translates their calls into Corvo's fetches, searches and
+// commands.
 
 import type { ServiceDeps } from "../api/services/deps.js";
 import type { searchService } from "../api/services/search.js";

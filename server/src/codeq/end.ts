@@ -1,3 +1,5 @@
+// Implements what a codeQ worker does with a task that it has claimed: heartbeat, abandon, nack and submit a result.
+
 import { randomInt } from "node:crypto";
 import { fromBinary } from "@bufbuild/protobuf";
 import { type JobBrief, JobState } from "@corvo/engine";
@@ -31,16 +33,16 @@ import { jobIdOf, taskIdOf } from "./ids.js";
 import { attemptsOf, commandOf, queueOf, resultOf, tagsOf } from "./task.js";
 import { written } from "./written.js";
 
-/** How a worker ends a task. */
+/** The result with which a worker finishes a task. */
 export interface TaskResult {
   status: string;
-  /** JSON text of an object. Empty: none. */
+  /** A JSON object as text, or an empty string if there is no result. */
   result: string;
   error: string;
   artifacts: readonly ArtifactToStore[];
 }
 
-/** A task that was completed, with the JSON text of an object and nothing else. */
+/** A completed task whose result is just a JSON object, without an error or artifacts. */
 export interface Completion {
   taskId: string;
   result: string | Uint8Array;
@@ -48,12 +50,12 @@ export interface Completion {
 
 type Result = ReturnType<typeof resultOf>;
 
-/** `FAILED` cancels the job, as Release does. */
+/** The status `FAILED` cancels the job with a `Release` command, so it needs that method's permission. */
 const releaseAccess = accessOf(WorkerService.method.release, restExtensions);
 
-/** What workers do with the tasks that they hold. All errors have the words of codeQ. */
+/** Executes a worker's requests for the tasks that it holds, and translates errors into codeQ's messages. */
 export class TaskHolder {
-  /** Results with artifacts that are being stored, by job. */
+  /** The results whose artifacts are being stored, by job ID. */
   private readonly storing = new Map<string, Promise<unknown>>();
 
   constructor(private readonly deps: CodeqDeps) {}
@@ -73,7 +75,9 @@ export class TaskHolder {
     await this.run(call, Verb.RELEASE, encode(ReleaseRequestSchema, request), "not-owner");
   }
 
-  /** Returns the delay before the next delivery in seconds. Undefined: the task is a dead letter. */
+  /**
+   * Fails an attempt. Returns the seconds until the next delivery, or undefined if the task has become a dead letter.
+   */
   async nack(call: Call, id: string, delaySeconds: number, reason: string): Promise<number | undefined> {
     const job = await this.held(call, id, "not-owner");
     const { codeq } = this.deps.options;
@@ -92,7 +96,7 @@ export class TaskHolder {
     return undefined;
   }
 
-  /** Returns the result as it is stored. */
+  /** Finishes a task, and returns its result as it was stored. */
   async submit(call: Call, id: string, ending: TaskResult): Promise<Result> {
     const ended = await findJob(this.deps, call, await this.finish(call, id, ending));
     if (ended === undefined) throw notFound();
@@ -106,7 +110,8 @@ export class TaskHolder {
     const refusal = ending.status === "FAILED" ? denied(codeqCaller(call), releaseAccess) : undefined;
     if (refusal !== undefined) throw refusal;
     if (ending.artifacts.length === 0) return this.end(call, job, ending, []);
-    // One at a time: a result that will be refused must not replace the files of the accepted one.
+    // A task's results are stored one at a time, so that one that will be rejected cannot replace the accepted result's
+    // files.
     const store = async (): Promise<string> => {
       await this.held(call, id, "not-in-progress");
       const { artifacts, discard } = await storeArtifacts(placeOf(this.deps, call), taskIdOf(job.id), ending.artifacts);
@@ -123,13 +128,13 @@ export class TaskHolder {
   }
 
   /**
-   * Completes tasks with one command; the engine checks who holds them. Says of each whether it was completed. For the others,
-   * `finish` has the answer.
+   * Completes several tasks with one command, in which the engine checks who holds them. The list is true for each task
+   * that was completed, and can be empty if none was. Call `finish` for the others to get their results.
    */
   async completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
     const { deps } = this;
     const { rights } = codeqCaller(call);
-    // Without a name, the engine would accept the result for any worker.
+    // With an empty worker ID, the engine would accept the result no matter who holds the task.
     if (rights.id === "" || completions.length === 0) return [];
     const items = completions.map(({ taskId, result }) => ({
       jobId: jobIdOf(taskId),
@@ -174,7 +179,10 @@ export class TaskHolder {
     this.deps.codeqMetrics.taskEnded(commandOf(job), status, this.deps.nowMs() - job.createdMs);
   }
 
-  /** The job that the caller holds. `late`: the error if no worker holds it any more. */
+  /**
+   * Returns a task's job, and throws unless the caller holds it. `late` is the error to use if the job is no longer
+   * active.
+   */
   private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobBrief> {
     const job = findBrief(this.deps, call, jobIdOf(id)) ?? (await findTask(this.deps, call, id, findLikelyLive));
     if (job === undefined) throw notFound();
@@ -204,15 +212,15 @@ function inOwnWords(cause: unknown, late: "not-owner" | "not-in-progress"): unkn
   return cause.reason === "NOT_FOUND" ? notFound() : cause;
 }
 
-/** For an active job. */
+/** Reports whether the caller holds the lease of an active job. */
 function holds(call: Call, job: Pick<JobBrief, "workerId" | "queue">): boolean {
   const { rights } = codeqCaller(call);
   return job.workerId === rights.id && worksOn(rights, [job.queue]);
 }
 
 /**
- * True if a worker could have claimed tasks of all these queues; undefined: the task is not live. The name of the holder
- * proves nothing, because a stream chooses its own.
+ * Reports whether a worker may claim tasks from all of these queues. An undefined queue stands for a task that is not
+ * live. This is checked because a matching worker ID proves nothing: a stream chooses its own ID.
  */
 function worksOn({ eventTypes }: WorkerRights, queues: readonly (string | undefined)[]): boolean {
   if (eventTypes.includes("*")) return true;
@@ -220,7 +228,7 @@ function worksOn({ eventTypes }: WorkerRights, queues: readonly (string | undefi
   return queues.every((queue) => queue !== undefined && own.has(queue));
 }
 
-/** False: the command may have been applied in spite of this error. */
+/** Reports whether an error guarantees that the command was not applied. */
 function changedNothing(cause: unknown): boolean {
   return cause instanceof RpcError && cause.reason !== "OUTCOME_UNKNOWN" && cause.reason !== "INTERNAL";
 }
@@ -231,7 +239,7 @@ function checkEnding({ status, result, error }: TaskResult): void {
   if (status === "FAILED" && error.trim() === "") throw wrong("error required when status=FAILED");
 }
 
-/** Delay in seconds after an attempt, which counts from 1. */
+/** Returns the delay in seconds after an attempt. The first attempt has the number 1. */
 export function backoffOf(settings: CodeqSettings, attempt: number): number {
   const { backoffPolicy: policy, backoffBaseSeconds: base, backoffMaxSeconds: max } = settings;
   if (policy === "fixed") return Math.min(base, max);

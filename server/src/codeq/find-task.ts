@@ -1,3 +1,5 @@
+// Finds the job that belongs to a codeQ task.
+
 import type { JobBrief, JobRecord } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
@@ -9,8 +11,8 @@ import { jobIdOf } from "./ids.js";
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 /**
- * The job of a task of the caller. For a day, a task that `corvo import codeq` has brought is also found by the ID that it
- * had there: its idempotency key contains it.
+ * Returns the job of one of the caller's tasks. For a day after `corvo import codeq`, an imported task is also found by
+ * its old ID, which is part of its idempotency key.
  */
 export async function findTask(
   deps: CodeqDeps,
@@ -24,15 +26,15 @@ export async function findTask(
   return imported === undefined ? undefined : find(deps, call, imported);
 }
 
-/** The job with this ID, if it is live. Most are, and nothing has to be awaited for them. */
+/** Returns a job if it is live. Most jobs that workers name are, and this lookup needs no `await`. */
 export function findBrief(deps: CodeqDeps, call: Call, jobId: string): JobBrief | undefined {
   const id = parseJobId(jobId);
   return id && readsOf(deps, call).briefOfLive(id);
 }
 
 /**
- * `findJob` for what expects a live job. Those of a namespace that have ended are read one after another: a few bytes of a batch
- * or a stream can ask for thousands of them, and each read holds a whole job.
+ * Works like `findJob`, for callers that expect a live job. A namespace's finished jobs are read one at a time, because
+ * a small batch can ask for thousands of them and each read holds a whole job in memory.
  */
 export function findLikelyLive(deps: CodeqDeps, call: Call, jobId: string): Promise<JobRecord | undefined> {
   const id = parseJobId(jobId);

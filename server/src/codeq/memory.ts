@@ -1,27 +1,38 @@
+// Limits the memory that codeQ callers hold with stream events in progress and with waiting claims.
+
 import { Budget, type BudgetPart, type Call, type ClientNames, rejected } from "@corvo/transport";
 
 const eventsBytesMax = 192 * 1024 * 1024;
-/** A key gets a third. That suffices for all fetches that it may have waiting, if each names a few commands. */
+/**
+ * The memory for all waiting claims. One key gets a third, which is enough for all the fetches that it may have waiting
+ * if each names a few commands.
+ */
 const claimsBytesMax = 384 * 1024 * 1024;
 
-/** The promises and calls of an event. */
+/** The estimated memory of the promises and call objects for one stream event. */
 const eventBytes = 4096;
-/** An item of a batch with its outcome, or the place of a claim in one queue. */
+/** The estimated memory of a batch item with its outcome, or of a claim's place in one queue's line. */
 const itemBytes = 256;
 
-/** Memory of an event with so many bytes and items of lists. The bytes stay, and a text can take twice as many. */
+/**
+ * Estimates the memory of a stream event with this size and this many list items. Its bytes are kept, and decoded
+ * strings can take twice as much again.
+ */
 export function memoryOfEvent(bytes: number, items: number): number {
   return eventBytes + 3 * bytes + itemBytes * items;
 }
 
-/** Memory of a fetch that waits. It has each name in its command, and as a text with and without the namespace. */
+/**
+ * Estimates the memory of a waiting fetch. Each queue name is held in the command, and as strings with and without the
+ * namespace.
+ */
 export function memoryOfFetch(commandBytes: number, queues: number): number {
   return 5 * commandBytes + itemBytes * queues;
 }
 
 /**
- * What callers of codeQ hold beyond the message that the transport counts, shared like its budget. They are not part of that
- * one: when it is full, streams end, and codeQ's clients do not connect again.
+ * Budgets the memory that codeQ callers hold beyond the messages that the transport counts. It is separate from the
+ * transport's budget, which ends streams when it is full, because codeQ's clients do not reconnect.
  */
 export class CodeqMemory {
   private readonly events: Budget;
@@ -32,13 +43,16 @@ export class CodeqMemory {
     this.claims = new Budget(claimsBytesMax, namesOf);
   }
 
-  /** For an event that is worked on. Set it to 0 in the end. Undefined: the caller has no room for it. */
+  /**
+   * Reserves memory for a stream event, or returns undefined if the caller has no room. Set the reservation to 0 to
+   * release it.
+   */
   forEvent({ principal, peer }: Pick<Call, "principal" | "peer">, bytes: number): BudgetPart | undefined {
     const part = this.events.part(principal, peer);
     return part.set(bytes) ? part : undefined;
   }
 
-  /** The same for what waits for tasks. Throws if there is no room. */
+  /** Reserves memory for a waiting claim. Throws if the caller has no room. */
   forClaim({ principal, peer }: Pick<Call, "principal" | "peer">, bytes: number): BudgetPart {
     const part = this.claims.part(principal, peer);
     if (part.set(bytes)) return part;

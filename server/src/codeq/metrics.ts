@@ -1,3 +1,5 @@
+// Exposes the Prometheus metrics that codeQ's dashboards and alerts expect.
+
 import type { Reads } from "@corvo/engine";
 import { errorCause, leaseExpiredError, namespaceIn } from "@corvo/protocol";
 import { Turn } from "@corvo/transport";
@@ -7,29 +9,32 @@ import { Distribution, register } from "../monitoring/metrics/distribution.js";
 import type { LimitedOperation } from "./buckets.js";
 import { queueOf } from "./task.js";
 
-/** codeQ always shows these. */
+/** codeQ reports these commands even if they have no tasks. */
 const builtIn = ["GENERATE_MASTER", "GENERATE_CREATIVE"];
-/** Further commands share one label, because each one costs a dozen series. */
+/** Commands beyond this number share the label `other`, because each command costs a dozen series. */
 const commandsMax = 1000;
 const otherCommands = "other";
 const secondsBuckets = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600, 1800, 3600];
 
-/** What has happened to the tasks of a command. The counters of prom-client would cost more than the tasks. */
+/**
+ * Counts one command's tasks in plain numbers. Updating a prom-client counter for each task would cost more than the
+ * task itself.
+ */
 class Tally {
   created = 0;
   claimed = 0;
-  /** Seconds from creation to end. */
+  /** The seconds from a task's creation until it finished, by its final status. */
   readonly ended = { COMPLETED: new Distribution(secondsBuckets), FAILED: new Distribution(secondsBuckets) };
 }
 
-/** codeQ's metrics, under its names and with its labels. Counters count what this node has served since its start. */
+/** Collects metrics under codeQ's names and labels. The counters cover what this node has served since it started. */
 export class CodeqMetrics {
   private readonly registry = new Registry();
-  /** Commands by queue, as producers write them. */
+  /** Maps each queue to its label, which is the command in the spelling that was seen first. */
   private readonly commands = new Map(builtIn.map((command) => [queueOf(command), command]));
-  /** By label. */
+  /** The tally for each command label. */
   private readonly tallies = new Map<string, Tally>();
-  /** Tasks that follow each other mostly have the same command. */
+  /** The most recently used tally is cached, because consecutive tasks usually have the same command. */
   private last: { command: string; tally: Tally } | undefined;
   private readonly created = this.counter("codeq_task_created_total", "Tasks created.", ["command"]);
   private readonly claimed = this.counter("codeq_task_claimed_total", "Tasks claimed by workers.", ["command"]);
@@ -54,7 +59,7 @@ export class CodeqMetrics {
   private readonly dead = this.gauge("codeq_dlq_depth", "Number of tasks in the dead-letter queue.", ["command"]);
   private readonly subscriptions = this.gauge("codeq_subscriptions_active", "Subscriptions", ["command"]);
 
-  /** The page that is being written. */
+  /** The response that is being rendered. Concurrent scrapes share it. */
   private page: Promise<string> | undefined;
 
   /** `engines` has the engine of each shard. */
@@ -75,7 +80,7 @@ export class CodeqMetrics {
     this.tallyOf(command).ended[status].add(ms / 1000);
   }
 
-  /** A notification was sent, or a callback was delivered or given up. */
+  /** Counts a worker notification that was sent, or a result callback that was delivered or has failed for good. */
   countNotification(kind: "queue_ready" | "task_result", command: string, delivered: boolean): void {
     this.deliveries.inc({ kind, command: this.labelOf(command), outcome: delivered ? "success" : "failure" });
   }
@@ -83,7 +88,7 @@ export class CodeqMetrics {
     this.limited.inc({ scope, operation });
   }
 
-  /** All series as text. Queues of all tenants with the same command count together. */
+  /** Renders all series in Prometheus's text format. Queues with the same command are added up across tenants. */
   text(): Promise<string> {
     this.page ??= this.read().finally(() => {
       this.page = undefined;
@@ -91,7 +96,7 @@ export class CodeqMetrics {
     return this.page;
   }
 
-  /** There can be 100,000 queues, so other work runs in between. */
+  /** Reads the current values and renders them. There can be 100,000 queues, so it yields to other work in between. */
   private async read(): Promise<string> {
     const turn = new Turn();
     for (const series of [this.depth, this.dead, this.expired, this.subscriptions]) series.reset();
@@ -143,7 +148,10 @@ export class CodeqMetrics {
     return tally;
   }
 
-  /** Counts the subscriptions of single commands. Returns the number of those of all commands by tenant. */
+  /**
+   * Adds the subscriptions that name their commands to the gauge. Returns how many subscriptions each tenant has to all
+   * commands.
+   */
   private readSubscriptions(engine: Reads): Map<string, number> {
     const ofAll = new Map<string, number>();
     for (const { text, namespace } of engine.allDocuments(subscriptionPrefix)) {
@@ -156,7 +164,7 @@ export class CodeqMetrics {
     return ofAll;
   }
 
-  /** `name`: with the namespace. */
+  /** Returns the command label for a queue's full name. */
   private labelOfQueue(name: string): string {
     return this.labelOf(name.slice(name.indexOf("::") + 1).replace(/^:/, ""));
   }

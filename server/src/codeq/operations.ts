@@ -1,3 +1,5 @@
+// Implements codeQ's administrative API: queue statistics, cleanup, dead letters and the Raft status.
+
 import { create } from "@bufbuild/protobuf";
 import type { HandlerContext, ServiceImpl } from "@connectrpc/connect";
 import type { QueueRecord } from "@corvo/engine";
@@ -28,7 +30,7 @@ const cleanupMax = 10_000;
 const endedStates = ["completed", "dead", "cancelled"];
 const allStates = [...endedStates, "pending", "scheduled", "retrying", "active", "held"];
 
-/** What administrators of codeQ do, within their tenant. */
+/** Returns the administrative methods. They act only within the caller's tenant. */
 export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationService> => {
   const jobs = new JobsOf(deps);
   return {
@@ -80,7 +82,7 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       const found = await jobs.deadLetters(context, command, limit);
       const tasks = [];
       let chars = 0;
-      // One at a time: the page of the search does not count checkpoints and errors.
+      // The jobs are read one at a time, because the search's size limit does not count their checkpoints and errors.
       for (const { id } of found) {
         const job = await findWholeJob(deps, call, id);
         if (job === undefined) continue;
@@ -128,7 +130,7 @@ interface CleanupOptions {
 
 const cleanupOptionsCharsMax = 64 * 1024;
 
-/** Anything that is not an object counts as `{}`. */
+/** Parses the options of a cleanup. JSON that is not an object counts as `{}`. */
 function cleanupOptions(json: string): CleanupOptions {
   if (json.length > cleanupOptionsCharsMax || jsonExcess(Buffer.from(json))) throw wrong("invalid body: too large");
   const given = Object(JSON.parse(json === "" ? "{}" : json)) as Record<string, unknown>;
@@ -145,7 +147,7 @@ function cleanupOptions(json: string): CleanupOptions {
 /** A list of dead letters ends with the task that reaches this size. */
 const pageCharsMax = 4 * 1024 * 1024;
 
-/** Finds jobs of the caller with the read view, and changes them one by one. */
+/** Finds the caller's jobs in the search index, and changes them with one command each. */
 class JobsOf {
   private readonly search;
 
@@ -153,7 +155,7 @@ class JobsOf {
     this.search = deps.search.searchJobs;
   }
 
-  /** A search without this log index may miss jobs that have just ended, if the read view is behind. */
+  /** The log index that a search must wait for. Without it, a search could miss jobs that have just finished. */
   private get now(): bigint {
     return BigInt(this.deps.replica.engine.appliedIndex);
   }
@@ -194,7 +196,10 @@ class JobsOf {
     return deleted;
   }
 
-  /** Returns the number of jobs that were changed. Those that changed meanwhile are left out. */
+  /**
+   * Retries or deletes each job, and returns how many were changed. Jobs that are gone or in another state by now are
+   * skipped.
+   */
   async each(call: Call, jobs: readonly JobSummary[], verb: Verb.RETRY | Verb.DELETE): Promise<number> {
     const done = jobs.map(async ({ id }) => {
       try {
@@ -211,7 +216,8 @@ class JobsOf {
       if (verb === Verb.DELETE) await deleteArtifacts(this.deps.artifactSpace.directory, taskIdOf(id));
       return true;
     });
-    await Promise.allSettled(done); // also a refusal is answered only when all have their outcome
+    // Even if one command fails, the response waits until all of them have finished.
+    await Promise.allSettled(done);
     return (await Promise.all(done)).filter(Boolean).length;
   }
 }

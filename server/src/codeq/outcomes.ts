@@ -1,6 +1,8 @@
+// Limits how much text the task results in one request may contain.
+
 import { wrong } from "./create.js";
 
-/** What a worker says about a task, from any protocol. */
+/** The parts of a task's result that count towards the limit, whichever protocol it came from. */
 interface Reported {
   status: string;
   error: string;
@@ -8,12 +10,12 @@ interface Reported {
   artifacts?: readonly { name: string; url: string }[];
 }
 
-/** As much as a message of codeQ's streams can have. */
+/** The limit equals the maximum size of a message on codeQ's streams. */
 const outcomesCharsMax = 4 * 1024 * 1024;
 
 /**
- * Errors, names and URLs of artifacts, and results of failed tasks become JSON texts, where a control character takes six.
- * Throws if those of one request are too long for one step.
+ * Throws if a request's results are too long to encode without blocking the event loop. Errors, the names and URLs of
+ * artifacts, and the results of failed tasks are stored as JSON, in which a control character takes six characters.
  */
 export function checkOutcomes(all: readonly Reported[]): void {
   let left = outcomesCharsMax;

@@ -1,30 +1,35 @@
+// Limits the length of every string in a codeQ request before a handler sees it.
+
 import { type DescField, type DescMessage, ScalarType } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { limits } from "@corvo/protocol";
 import { transportLimits } from "@corvo/transport";
 
-/** No name, ID, time or word in codeQ's requests is valid with more characters. */
+/** The default limit, which no valid name, ID, time or keyword in a codeQ request exceeds. */
 export const shortCharsMax = 256;
 
 const any = Number.POSITIVE_INFINITY;
 
-/** The texts that may be longer, by the name of their field. The code that reads one of any length must limit its work. */
+/**
+ * The limits of the fields that may be longer, by field name. Code that reads an unlimited field must bound its own
+ * work.
+ */
 const longer: Readonly<Record<string, number>> = {
   token: transportLimits.headerBytesMax,
   webhook: limits.webhookUrlBytesMax,
   callback_url: limits.webhookUrlBytesMax,
-  // Hashed or cut.
+  // These fields are hashed or truncated before they are used.
   idempotency_key: any,
   trace_state: any,
   reason: any,
   content_type: any,
-  // Limited in bytes.
+  // These fields have their own limits in bytes.
   payload_json: any,
   result_json: any,
   options_json: any,
   policy_json: any,
   content_base64: any,
-  // See `checkOutcomes`.
+  // These fields are limited by `checkOutcomes`.
   error: any,
   name: any,
   url: any,
@@ -32,30 +37,32 @@ const longer: Readonly<Record<string, number>> = {
 
 type Fields = Record<string, unknown>;
 
-/** A field with a text that is limited, or with a message. */
+/** Describes how to check a field that holds either a limited string or a nested message. */
 interface Rule {
   name: string;
-  /** The member that has the field, if it is one of several. */
+  /** The name of the `oneof` that the field belongs to, if any. */
   oneof: string | undefined;
   isList: boolean;
-  /** Of a message. */
+  /** The rules for the fields of the nested message, if the field holds one. */
   inner: readonly Rule[] | undefined;
-  /** Has one character more than the field may have. */
+  /** The replacement for an overlong value. It is one character longer than the limit. */
   tooLong: string;
 }
 
 const rulesByType = new Map<DescMessage, readonly Rule[]>();
 
 /**
- * Replaces each text of a request that is too long for its field by question marks, one more than the field may have. So it is
- * refused in codeQ's words, and only its own item of a batch, but no handler trims, quotes, parses or keeps megabytes. A part of
- * the text would not do: it could be valid, and keeps the whole text in memory. Returns the number of items in all lists.
+ * Replaces each overlong string in a request with question marks, one more than its field allows. Returns the total
+ * number of items in the request's lists.
+ *
+ * The handler then rejects only that item of a batch, with codeQ's own message, and never works on megabytes of text.
+ * Truncating would not do, because a prefix could be valid and would keep the whole string in memory.
  */
 export function limitTexts(type: DescMessage, request: object): number {
   return apply(rulesOf(type), request as Fields);
 }
 
-/** `limitTexts` for the methods of a service. */
+/** The interceptor that applies `limitTexts` to each unary request. */
 export const shortFields: Interceptor = (next) => (request) => {
   if (!request.stream) limitTexts(request.method.input, request.message);
   return next(request);

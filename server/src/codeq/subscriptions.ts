@@ -1,3 +1,5 @@
+// Implements codeQ's subscriptions, with which workers ask to be notified over HTTP when tasks are ready.
+
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
 import { limits, parseHttpUrl } from "@corvo/protocol";
@@ -54,7 +56,10 @@ export const subscriptionService = (deps: CodeqDeps): ServiceImpl<typeof Subscri
   },
 });
 
-/** Workers hear only of what they may claim. */
+/**
+ * Returns the commands to subscribe to, where an empty list means all. A worker may subscribe only to commands that it
+ * may claim.
+ */
 function commandsFor(call: Call, asked: readonly string[]): string[] {
   const { eventTypes } = codeqCaller(call).rights;
   const all = eventTypes.includes("*");
@@ -66,12 +71,16 @@ function commandsFor(call: Call, asked: readonly string[]): string[] {
   if (wanted.some(isLong)) throw wrong(`an event type is longer than ${limits.queueNameBytesMax} bytes`);
   if (!all && wanted.some((one) => !eventTypes.includes(one))) throw rejected("FORBIDDEN", "event type not allowed");
   const commands = wanted.length > 0 ? wanted : all ? [] : [...eventTypes];
-  // The default tenant has no prefix, so `acme::mail` would be a queue of acme.
+  // The default tenant's queues have no prefix, so a command such as `acme::mail` would name a queue of the tenant
+  // `acme`.
   if (commands.some((one) => tenantPrefix(one) !== "")) throw rejected("FORBIDDEN", "event type not allowed");
   return commands;
 }
 
-/** Each renewal writes the whole subscription again. */
+/**
+ * Reports whether a name is too long. Names are limited because each renewal writes the whole subscription to the log
+ * again.
+ */
 function isLong(name: string): boolean {
   return Buffer.byteLength(name) > limits.queueNameBytesMax;
 }

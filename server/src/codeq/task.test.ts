@@ -1,3 +1,5 @@
+// Tests how jobs are presented as codeQ tasks.
+
 import { JobState } from "@corvo/engine";
 import { expect, test } from "vitest";
 import { artifactsOf } from "../features/artifacts/stored-outcome.js";

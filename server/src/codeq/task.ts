@@ -1,3 +1,6 @@
+// Presents a Corvo job as a codeQ task: its command, status, attempts and result. What a job has no field for is kept
+// in its tags.
+
 import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
 import { leaseExpiredError } from "@corvo/protocol";
 import { StoredJson } from "../features/artifacts/stored-json.js";
@@ -5,10 +8,13 @@ import { isEnded, type Outcome, outcomeOf } from "../features/artifacts/stored-o
 import { isoTime, wholeSeconds } from "../util/times.js";
 import { taskIdOf } from "./ids.js";
 
-/** Tag with the command as the producer wrote it, if its queue does not say it. Callbacks of such jobs are codeQ's. */
+/**
+ * This tag holds the command as the producer spelled it, if that differs from the queue's name. A task with a webhook
+ * always has it, which selects codeQ's format for the callback.
+ */
 export const commandTag = "codeq.command";
 export const traceStateTag = "codeq.trace_state";
-/** Tag with `maxAttempts`, if the task was added with `attemptCounting: codeq`. */
+/** This tag holds `maxAttempts` if the task was created with the setting `attemptCounting: codeq`. */
 export const maxAttemptsTag = "codeq.max_attempts";
 
 const decoder = new TextDecoder();
@@ -18,27 +24,33 @@ export function isTraceState(value: unknown): value is string {
   return typeof value === "string" && /^[\t -~]+$/.test(value);
 }
 
-/** Queue of a command: without regard to case. */
+/** Returns the queue for a command. Commands are case-insensitive. */
 export function queueOf(command: string): string {
   return command.toLowerCase();
 }
 
 type Tags = Record<string, string | undefined>;
 
-/** Only those of codeQ. */
+/** Returns the tags of a job that this API uses. */
 export function tagsOf({ tags }: Pick<JobRecord, "tags">): Tags {
   if (tags.length === 0) return {};
   const [command, state, attempts] = new StoredJson(tags).fields(commandTag, traceStateTag, maxAttemptsTag);
   return { [commandTag]: command?.text, [traceStateTag]: state?.text, [maxAttemptsTag]: attempts?.text };
 }
 
-/** The command of a job, as its producer wrote it. Any caller can write the tag, so it only says how the queue is spelled. */
+/**
+ * Returns a job's command as its producer spelled it. Any caller can set the tag, so it counts only if it matches the
+ * queue.
+ */
 export function commandOf(record: Pick<JobRecord, "tags" | "queue">, tags = tagsOf(record)): string {
   const command = tags[commandTag];
   return command !== undefined && queueOf(command) === record.queue ? command : record.queue;
 }
 
-/** Each delivery counts, and for a task that counts like codeQ each NACK and each expired lease, too. */
+/**
+ * Returns a task's attempt count and limit. Each delivery counts. With `attemptCounting: codeq`, each nack and each
+ * expired lease counts too.
+ */
 export function attemptsOf(
   { attempt, maxRetries, failuresTotal }: Pick<JobRecord, "attempt" | "maxRetries" | "failuresTotal">,
   tags: Tags,
@@ -46,7 +58,7 @@ export function attemptsOf(
   const maxAttempts = Number(tags[maxAttemptsTag]);
   if (!(Number.isInteger(maxAttempts) && Math.ceil(maxAttempts / 2) === maxRetries))
     return { attempts: attempt, maxAttempts: maxRetries };
-  // A replay starts the attempts again, but keeps the failures.
+  // Replaying a dead letter resets its attempts but keeps its failures, so not all failures count.
   return { attempts: attempt + Math.min(attempt, failuresTotal), maxAttempts };
 }
 
@@ -68,7 +80,7 @@ function placeOf(state: number): { status: string; lastKnownLocation: string } {
   }
 }
 
-/** Why a job has failed. Empty: it has not. */
+/** Returns a task's error message, or an empty string if it has none. */
 function errorOf(record: JobRecord, outcome?: Outcome): string {
   if (record.state === JobState.completed) return (outcome ?? outcomeOf(record)).error ?? "";
   if (record.state === JobState.cancelled)
@@ -78,7 +90,7 @@ function errorOf(record: JobRecord, outcome?: Outcome): string {
   return last === leaseExpiredError ? "LEASE_EXPIRED" : last;
 }
 
-/** codeQ's 9 is the highest priority, Corvo's is 0. */
+/** Converts a priority in either direction. codeQ's highest priority is 9, and Corvo's is 0. */
 export const turned = (priority: number): number => 9 - priority;
 
 /** Describes a job as a task of codeQ's REST API. `tenant` is empty for the default tenant. */
@@ -111,7 +123,7 @@ export function taskMessage(record: JobBrief | JobRecord, tenant: string) {
   };
 }
 
-/** How a job has ended. Undefined: it has not. */
+/** Returns a task's result in codeQ's format, or undefined if the job has not finished. */
 export function resultOf(record: JobRecord) {
   if (!isEnded(record.state)) return undefined;
   const outcome = outcomeOf(record);

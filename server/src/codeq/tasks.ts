@@ -1,3 +1,5 @@
+// Implements codeQ's request-response API for producers and workers.
+
 import type { DescMethodUnary, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { JobBrief, JobRecord } from "@corvo/engine";
 import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
@@ -18,7 +20,7 @@ import { JobEnds } from "./wait.js";
 const batchMax = 100;
 const claimMax = 10;
 const claimWaitMax = 30;
-/** codeQ's command line gives up after exactly 30 s. */
+/** A claim returns before 30 s have passed, because codeQ's CLI gives up after exactly that time. */
 const claimWaitMsMax = 29_500;
 const resultWaitMax = 60;
 
@@ -41,7 +43,7 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
     }),
     direct(method.createTasks, async ({ tasks }, call) => {
       checkBatch(tasks.length);
-      // Each failure is the answer to its own item.
+      // A task that fails gets an error in its own result, and does not affect the others.
       const results = tasks.map(async (request) => {
         try {
           return {
@@ -101,7 +103,7 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
     })),
     direct(method.getTaskResult, async ({ id, waitSeconds }, call) => {
       const seconds = /^\d{1,9}$/.test(waitSeconds) ? Math.min(Number(waitSeconds), resultWaitMax) : 0;
-      // Only the ID is kept while it waits, not the payload.
+      // Only the job's ID is kept during the wait, so that its payload does not stay in memory.
       const found = await one(call, id, "task not found").then((job) =>
         isEnded(job.state) || seconds === 0 ? job : job.id,
       );
@@ -131,18 +133,23 @@ function checkBatch(items: number): void {
   if (items > batchMax) throw wrong(`batch size exceeds maximum of ${batchMax}`);
 }
 
-/** For results, codeQ says it in other words. */
+/** Rewords the error for a missing task, because codeQ uses a different message when a result is submitted. */
 function taskNotFound(cause: unknown): never {
   if (cause instanceof RpcError && cause.reason === "NOT_FOUND") throw rejected("NOT_FOUND", "task not found");
   throw cause;
 }
 
-/** The error of one item of many. Errors of the server are those of the whole request. */
+/**
+ * Returns the error message for one item of a batch. An internal error is thrown instead, and fails the whole request.
+ */
 function messageOf(cause: unknown): string {
   if (cause instanceof RpcError && cause.reason !== "INTERNAL") return cause.message;
   throw cause;
 }
 
+/**
+ * Returns a route that calls `run` directly, without Connect's interceptors, because these methods run for every task.
+ */
 function direct<M extends DescMethodUnary>(
   method: M,
   run: (request: MessageShape<M["input"]>, call: Call) => Promise<MessageInitShape<M["output"]>>,

@@ -1,8 +1,10 @@
+// Builds the token verifiers that the codeQ settings describe.
+
 import { createHash, timingSafeEqual } from "node:crypto";
 import { JwksVerifier, TokenRejected, type TokenVerifier, type VerifiedToken } from "@corvo/identity";
 import type { ProviderSettings } from "../config/codeq/settings.js";
 
-/** The verifier for the settings of codeQ. */
+/** Returns the verifier for one authentication provider in the codeQ settings. */
 export function verifierOf(provider: ProviderSettings, nowMs: () => number): TokenVerifier {
   switch (provider.type) {
     case "static":
@@ -22,12 +24,13 @@ export function verifierOf(provider: ProviderSettings, nowMs: () => number): Tok
   }
 }
 
-/** The tokens that the settings themselves contain. */
+/** Returns the static tokens that a provider's settings contain. */
 export function staticTokensOf(provider: ProviderSettings | undefined): string[] {
   if (provider?.type === "multi") return provider.providers.flatMap(staticTokensOf);
   return provider?.type === "static" ? [provider.token] : [];
 }
 
+/** Accepts the one fixed token that the settings contain. */
 class StaticVerifier implements TokenVerifier {
   private readonly digest: Buffer;
 
@@ -42,7 +45,10 @@ class StaticVerifier implements TokenVerifier {
   }
 }
 
-/** The first verifier that accepts a token wins. While one of them is unavailable, no token is called invalid. */
+/**
+ * Accepts a token if any of several verifiers does. If none does and one is unavailable, it reports that instead of
+ * rejecting the token.
+ */
 class AnyOf implements TokenVerifier {
   constructor(private readonly verifiers: readonly TokenVerifier[]) {}
 

@@ -1,3 +1,6 @@
+// Implements codeQ's topics, which are named queue policies. codeQ stores them without applying them, and so does
+// Corvo.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { DocumentRecord } from "@corvo/engine";
@@ -15,7 +18,7 @@ type Topics = Pick<ServiceImpl<typeof OperationService>, "getTopic" | "putTopic"
 const namePattern = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const bodyBytesMax = 1024 * 1024;
 
-/** Named policies. codeQ keeps them and applies them nowhere, and so does this server. */
+/** Returns the methods that read, write and delete topics. */
 export const topicMethods = (deps: CodeqDeps): Topics => {
   const find = (call: Call, name: string): DocumentRecord | undefined =>
     readsOf(deps, call).document(documentName(name));
@@ -71,7 +74,7 @@ function invalid(field: string, why: string): RpcError {
 
 const fields = ["priorityTiers", "maxAttempts", "deadLetterTopicRef", "retentionSeconds", "maxConsumers"];
 
-/** The policy in the order in which codeQ writes it. Throws if it is not valid. */
+/** Validates a policy, and returns it with its fields in codeQ's order. */
 function policyOf(topic: string, json: string): Record<string, unknown> {
   const given = parse(json);
   const unknown = Object.keys(given).find((name) => !fields.includes(name));
@@ -103,7 +106,7 @@ function policyOf(topic: string, json: string): Record<string, unknown> {
 function parse(json: string): Record<string, unknown> {
   if (Buffer.byteLength(json) > bodyBytesMax || jsonExcess(Buffer.from(json)))
     throw wrong("invalid request body: too large");
-  // Anything that is not JSON arrives as a string.
+  // A body that is not JSON arrives here as a JSON string, so parsing cannot fail.
   const value: unknown = JSON.parse(json === "" ? "{}" : json);
   if (typeof value !== "object" || value === null || Array.isArray(value))
     throw wrong("invalid request body: must be one JSON object");

@@ -1,24 +1,32 @@
+// Lets a request for a task's result wait until the task has finished.
+
 import { parseJobId } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../rpc/context.js";
 import { codeqCaller } from "./caller.js";
 import type { CodeqDeps } from "./deps.js";
 
-/** IDs contain this part of the sequence of a job. */
+/** A job ID contains the job's sequence number modulo this value. */
 const seqMax = 2 ** 40;
 
-/** Callers that wait for the end of jobs. An event concerns only those of its job, so many can wait. */
+/**
+ * Wakes the callers that wait for a job to finish. An event wakes only the callers of its own job, so many can wait
+ * cheaply.
+ */
 export class JobEnds {
-  /** Checks by sequence of the job. */
+  /** The functions that check whether a job has finished, by the job's sequence number. */
   private readonly waiting = new Map<number, Set<() => void>>();
-  /** All events up to this one were checked. */
+  /** The sequence number of the last event that was checked. */
   private seen = 0;
 
   constructor(private readonly deps: CodeqDeps) {
     deps.events.onEntry(() => this.refresh());
   }
 
-  /** Resolves when a job has ended or was deleted, when the time is over, or when the caller has left. Rejects if it has lost access. */
+  /**
+   * Resolves when a job has finished or was deleted, the timeout has passed, or the caller has disconnected. Rejects if
+   * the caller has lost access.
+   */
   wait(call: Call, jobId: string, forMs: number): Promise<void> {
     const id = parseJobId(jobId)!;
     const leave = this.deps.open.waitingFetches.enter(call);
@@ -66,7 +74,7 @@ export class JobEnds {
     const { events } = this.deps.replica.engine;
     const from = this.seen + 1;
     this.seen = events.lastSeq;
-    // Some events were dropped before they were checked.
+    // If events were discarded before they were checked, any job may have finished.
     if (from < events.firstSeq) for (const seq of [...this.waiting.keys()]) this.check(seq);
     else for (let seq = from; seq <= this.seen; seq++) this.check(events.jobSeqAt(events.slot(seq)) % seqMax);
   }

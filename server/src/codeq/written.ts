@@ -1,3 +1,5 @@
+// Encodes the commands that the codeQ API builds for every task.
+
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 
 const writer = new Writer();

@@ -1,4 +1,4 @@
-// Clients of codeQ expect its two gRPC streams on ports of their own. These ports may be reachable from other networks than
+// codeQ clients expect its two gRPC streams on separate ports. These ports may be reachable from other networks than
 // the port of `--bind`, so they serve nothing but the streams and health checks.
 
 import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
@@ -33,7 +33,7 @@ export async function openStreamPorts(deps: CodeqDeps, main: Port): Promise<Map<
   return ports;
 }
 
-/** Undefined: another program has the port. */
+/** Opens a port. Returns undefined if it is optional and another process is using it. */
 async function openIfFree(
   { host, port, required }: StreamAddress,
   { options, log }: CodeqDeps,

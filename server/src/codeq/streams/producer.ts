@@ -1,3 +1,5 @@
+// Serves codeQ's gRPC stream for producers, over which they create tasks.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import {
   type CreateAckSchema,
@@ -20,12 +22,13 @@ import type { Move, OpenSession } from "./tenant-streams.js";
 type ServerEventInit = MessageInitShape<typeof ServerEventSchema>;
 type Ack = MessageInitShape<typeof CreateAckSchema>;
 
-/** `producerpb.ProducerStream`. */
+/** Returns the function that opens sessions of `producerpb.ProducerStream` in one shard. */
 export function producerStream(deps: CodeqDeps): OpenSession {
   const creator = new TaskCreator(deps);
   return (call, out, move) => new ProducerSession(deps, call, out, move, creator);
 }
 
+/** Handles the events of one producer's stream. */
 class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerEventSchema> {
   protected readonly access = streamAccess.producer;
 
@@ -71,7 +74,10 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
     }
   }
 
-  /** Counts tasks like the jobs of EnqueueBatch. Undefined: they are within the rate limit. */
+  /**
+   * Counts tasks against a Corvo key's rate limit. Returns an error for each task if it is exceeded, and otherwise
+   * undefined.
+   */
   private limited(seqs: readonly bigint[]): Ack[] | undefined {
     const { caller, stream, access } = this;
     if (!caller?.hasRateLimit) return undefined;
@@ -104,7 +110,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
   }
 }
 
-/** A text: what is wrong with it. */
+/** Converts a task from the stream. If the task is invalid, it returns the error message instead. */
 function newTask(task: CreateTask): NewTask | string {
   const { payload } = task;
   const command = task.command.trim();

@@ -1,3 +1,5 @@
+// Tests the behaviour that codeQ's producer and worker streams share.
+
 import { EmptySchema } from "@bufbuild/protobuf/wkt";
 import { ManualClock } from "@corvo/protocol";
 import type { Access, Call, MessageSink } from "@corvo/transport";

@@ -1,3 +1,5 @@
+// The base of codeQ's producer and worker streams. It handles authentication, backpressure and memory limits.
+
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { type Access, type BidiStream, type Call, type MessageSink, RpcError, rejected } from "@corvo/transport";
 import { decode, encode } from "../../util/messages.js";
@@ -8,27 +10,34 @@ import { memoryOfEvent } from "../memory.js";
 import { limitTexts } from "../short-fields.js";
 import type { Move } from "./tenant-streams.js";
 
-/** Events of one stream that are worked on at a time. Above it, the client has to wait. */
+/**
+ * The maximum number of a stream's events that are processed at the same time. Beyond that, the server stops reading.
+ */
 const busyMax = 256;
-/** The same for their size. */
+/** The maximum total size of the events that one stream processes at the same time. */
 const busyBytesMax = 4 * 1024 * 1024;
-/** Events of one stream that wait for tasks. They must not keep the results of others from being read. */
+/**
+ * The maximum number of a stream's events that wait for tasks. They are counted separately, so that they cannot keep
+ * results from being read.
+ */
 const waitingMax = 10_000;
-/** Each of them stays in memory: 100 names of queues fit. */
+/**
+ * The maximum size of an event that waits for tasks, and therefore stays in memory. It has room for 100 queue names.
+ */
 const waitingBytesMax = 32 * 1024;
 
-/** A stream must say who it is within this time. */
+/** A stream must authenticate within this time. */
 const helloMs = 10_000;
 
-/** Tasks or results in one event. */
+/** The maximum number of tasks or results in one event. */
 export const batchMax = 1000;
 
-/** What both streams have in common: the first event authenticates, all others are handled side by side. */
+/** One open codeQ stream. Its first event authenticates the caller, and all later events are handled concurrently. */
 export abstract class Session<Event extends DescMessage, Answer extends DescMessage> implements BidiStream {
   protected caller: CodeqCaller | undefined;
-  /** What a credential of Corvo must allow. */
+  /** The access rule that a Corvo credential must satisfy to use this stream. */
   protected abstract readonly access: Access;
-  /** Defined while the client reads too slowly. */
+  /** While the client reads too slowly, this promise resolves when more can be sent. Otherwise it is undefined. */
   protected room: Promise<void> | undefined;
   private readonly busy = new Set<Promise<void>>();
   private busyBytes = 0;
@@ -56,15 +65,15 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     stream.onAbort(this.cancelHelloTimer);
   }
 
-  /** Returns the caller and the answer to its first event, or throws why the stream must end. */
+  /** Authenticates the first event, and returns the caller and the response. An exception ends the stream. */
   protected abstract hello(event: MessageShape<Event>): Promise<[CodeqCaller, MessageInitShape<Answer>]>;
   protected abstract handle(event: MessageShape<Event>, call: Call): Promise<MessageInitShape<Answer> | undefined>;
-  /** True: its answer can take as long as the stream. */
+  /** Reports whether an event waits for tasks, so that its response can take as long as the stream lasts. */
   protected abstract waits(event: MessageShape<Event>): boolean;
 
   message(bytes: Uint8Array): void | Promise<void> {
     if (this.successor !== undefined) return this.successor.message(bytes);
-    // The transport reuses its buffer, and the fields of type `bytes` are views of what is decoded.
+    // The message is copied, because the transport reuses its buffer and decoded `bytes` fields point into their input.
     const event = decode(this.events, new Uint8Array(bytes));
     const items = limitTexts(this.events, event);
     if (this.caller === undefined) return this.begin(event, bytes);
@@ -81,7 +90,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
       );
     const { codeqMemory } = this.deps;
     const who = { principal: this.caller, peer: this.stream.peer };
-    // The commands of a Ready are counted with its fetch.
+    // The commands that a `Ready` event lists are counted with its fetch instead.
     const needed = memoryOfEvent(bytes.length, set === this.busy ? items : 0);
     const memory = set === this.busy ? codeqMemory.forEvent(who, needed) : codeqMemory.forClaim(who, needed);
     const size = set === this.busy ? bytes.length : 0;
@@ -94,12 +103,15 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
         memory?.set(0);
       });
     set.add(work);
-    // While the client has to wait for an event, the transport counts it.
+    // Returning a promise stops the transport from reading, and it counts the event's memory until the promise
+    // resolves.
     if (memory === undefined || (size > 0 && this.busyBytes > busyBytesMax)) return work;
     if (this.busy.size >= busyMax) return Promise.race(this.busy);
   }
 
-  /** The client sends no more. What runs is finished; what waits for tasks ends. */
+  /**
+   * Called when the client has stopped sending. Running events are finished, and those that wait for tasks are aborted.
+   */
   async end(): Promise<void> {
     if (this.successor !== undefined) return this.successor.end();
     this.cancelHelloTimer();
@@ -109,16 +121,19 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   }
 
   private async begin(event: MessageShape<Event>, bytes: Uint8Array): Promise<void> {
-    await this.deps.namespaces.catchUp(() => !this.stream.aborted); // the key may be new
+    // The key may have been created so recently that this node has not applied it yet.
+    await this.deps.namespaces.catchUp(() => !this.stream.aborted);
     const [caller, response] = await this.hello(event);
     this.cancelHelloTimer();
     this.stream.identified?.(caller);
     this.successor = await this.move(caller);
     if (this.successor !== undefined) return this.successor.message(bytes);
     this.caller = caller;
-    // A request for tasks can wait for months, and the key is not checked meanwhile.
+    // A request for tasks can wait for months without checking the key again, so the stream is watched for a
+    // revocation.
     if (caller.isOfCorvo) this.leave = this.deps.guard.watch(caller, this.access, (why) => this.out.end(why));
-    this.stream.onAbort(this.leave); // at once, if the client has left during the check
+    // If the client disconnected during authentication, this runs at once.
+    this.stream.onAbort(this.leave);
     await this.send(response);
   }
 
@@ -139,7 +154,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   }
 }
 
-/** The message of an error for an acknowledgement. Errors that concern the whole stream are thrown. */
+/** Returns an error's message for an acknowledgement. An error that concerns the whole stream is thrown instead. */
 export function refusalText(cause: unknown): string {
   if (!(cause instanceof RpcError) || cause.reason === "INTERNAL" || cause.code === "unavailable") throw cause;
   return cause.message;

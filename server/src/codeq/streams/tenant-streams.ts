@@ -1,6 +1,6 @@
 // The token of a codeQ stream is in its first message, so its shard is not known when the stream opens. It starts in
-// shard 0 on the node that the client has reached. After the first message it moves to the shard of its tenant, and if
-// another node leads that shard, this node passes the messages on in both directions.
+// shard 0 on the node that the client has reached. After the first message it moves to its tenant's shard. If another
+// node leads that shard, this node relays the messages in both directions.
 
 import type { ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
 import { Readable } from "node:stream";
@@ -26,15 +26,16 @@ import type { CodeqCaller } from "../caller.js";
 import type { CodeqDeps } from "../deps.js";
 
 const leaderWaitMs = 10_000;
-/** Marks a stream that a node has passed on, so that it is not passed on again. */
+/** This header marks a stream that a node has relayed, so that it is not relayed again. */
 const relayedHeader = "corvo-relayed";
 
-/** Returns the stream that takes over for a caller, or undefined if the present one serves it. */
+/** Returns the stream that takes over for a caller, or undefined if the current stream can serve it. */
 export type Move = (caller: CodeqCaller) => Promise<BidiStream | undefined>;
 
-/** Opens the session of one shard. */
+/** Opens a session in one particular shard. */
 export type OpenSession = (call: Call, out: MessageSink, move: Move) => BidiStream;
 
+/** Opens each stream in shard 0, and moves it to its tenant's shard once the caller is known. */
 export class TenantStreams implements BidiHandler {
   readonly kind = "bidi";
   private readonly sessions: readonly OpenSession[];
@@ -97,7 +98,10 @@ function relay({ http }: Cluster, address: string, call: Call, out: MessageSink)
   };
 }
 
-/** Sends the other node's messages to the client as fast as that reads them, and ends with the same status. */
+/**
+ * Forwards the other node's messages as fast as the client reads them, and ends the stream with the other node's
+ * status.
+ */
 async function forwardResponses(stream: ClientHttp2Stream, out: MessageSink): Promise<void> {
   const status: IncomingHttpHeaders = {};
   const note = (headers: IncomingHttpHeaders): void => void Object.assign(status, headers);
@@ -105,7 +109,7 @@ async function forwardResponses(stream: ClientHttp2Stream, out: MessageSink): Pr
   try {
     for await (const { data } of readEnvelopes(stream)) await out.send(data);
   } catch {
-    // The status is missing, which the client learns below.
+    // The stream broke off without a status, which is reported to the client below.
   }
   const code = Number(status["grpc-status"]);
   if (code === 0) return out.end();

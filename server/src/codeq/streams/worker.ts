@@ -1,3 +1,5 @@
+// Serves codeQ's gRPC stream for workers, over which they receive tasks and report results.
+
 import type { DescMethod, MessageInitShape } from "@bufbuild/protobuf";
 import type { JobBrief } from "@corvo/engine";
 import { TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
@@ -29,15 +31,21 @@ import type { Move, OpenSession } from "./tenant-streams.js";
 
 type ServerEventInit = MessageInitShape<typeof ServerEventSchema>;
 
-/** A Ready waits as long as its stream. It looks again after this time, and after an error that passes. */
+/**
+ * A `Ready` event waits for as long as its stream lasts. It starts a new claim after `waitMs`, and `retryMs` after a
+ * transient error.
+ */
 const waitMs = 60_000;
 const retryMs = 1000;
-/** Clients of gRPC end their stream if a message is longer. */
+/** The maximum size of a message, because gRPC clients end their stream if they receive a larger one. */
 const bytesMax = 4 * 1024 * 1024;
-/** Memory for the tasks that wait for one slow client. Other streams with its token need the rest of its share. */
+/**
+ * The maximum memory for tasks that wait for one slow client. Other streams with the same token need the rest of its
+ * share.
+ */
 const heldBytesMax = 16 * 1024 * 1024;
 
-/** What an event needs: the scope of a token, or the rights of a key for the same request over REST. */
+/** Each event needs a scope in a codeQ token, or a Corvo key's permission for the equivalent REST request. */
 const needs = {
   ready: need("codeq:claim", TaskService.method.claimTask),
   result: need("codeq:result", TaskService.method.submitResult),
@@ -52,13 +60,14 @@ function need(scope: string, method: DescMethod): (caller: CodeqCaller) => boole
   return (caller) => (caller.isOfCorvo ? caller.identity.may(access) : caller.rights.scopes.includes(scope));
 }
 
-/** `workerpb.WorkerStream`. */
+/** Returns the function that opens sessions of `workerpb.WorkerStream` in one shard. */
 export function workerStream(deps: CodeqDeps): OpenSession {
   const claims = new TaskClaims(deps);
   const holder = new TaskHolder(deps);
   return (call, out, move) => new WorkerSession(deps, call, out, move, claims, holder);
 }
 
+/** Handles the events of one worker's stream. */
 class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEventSchema> {
   protected readonly access = streamAccess.worker;
   private heldBytes = 0;
@@ -123,7 +132,10 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     }
   }
 
-  /** Exactly one answer, when there are tasks. Clients never ask again, so an error that passes is no answer. */
+  /**
+   * Waits for tasks, and responds exactly once. Clients never repeat a `Ready` event, so transient errors are retried
+   * here instead of being reported.
+   */
   private async ready({ commands, leaseSeconds, count }: Ready, call: Call): Promise<ServerEventInit | undefined> {
     const options = { commands, leaseSeconds, count: Math.min(Math.max(1, count), batchMax), waitMs, bytesMax };
     const { clock } = this.deps;
@@ -134,12 +146,13 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       try {
         const startMs = clock.monotonicMs();
         const jobs = await attempts.run((attempt) => this.claims.claim(attempt, options));
-        // While the server stops, fetches do not wait. Without a pause, nothing else would ever run again.
+        // Fetches return at once while the server is stopping. Without a pause, this loop would starve the event loop.
         if (jobs.length === 0 && clock.monotonicMs() - startMs < retryMs) await attempts.run(rest);
         if (jobs.length === 0) continue;
         return this.deliver(jobs, count > 1, call);
       } catch (cause) {
-        // A client can open many streams: if each had thousands of events that try again, they would take all memory.
+        // An exceeded limit ends the stream. Retrying instead would let many streams with thousands of events each use
+        // up all memory.
         if (!(cause instanceof RpcError) || cause.reason === "TOO_MANY_STREAMS") throw cause;
         if (cause.reason === "FORBIDDEN") return problem("PermissionDenied", cause.message);
         if (cause.code === "invalid_argument") return problem("InvalidArgument", cause.message);
@@ -150,8 +163,9 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   /**
-   * The server cannot know how much of a send buffer has arrived when its stream dies. So tasks for a slow client wait here, as far as
-   * there is memory, and are given back then.
+   * Sends claimed tasks to the worker. When a stream dies, the server cannot know how much of its send buffer has
+   * arrived. Tasks for a slow client therefore wait here, as far as memory allows, and are released if the stream ends
+   * first.
    */
   private async deliver(jobs: JobBrief[], asBatch: boolean, call: Call): Promise<undefined> {
     const bytes = memoryOfEvent(
@@ -172,11 +186,14 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     const event: ServerEventInit["event"] = asBatch
       ? { case: "taskBatch", value: { tasks } }
       : { case: "task", value: { task: tasks[0] } };
-    // Not awaited: this function would keep the jobs in memory.
+    // The send is not awaited, because this function would keep the jobs in memory meanwhile.
     return this.send({ event })?.then(nothing);
   }
 
-  /** Plain completions share one command, unless another result of their task comes before them. */
+  /**
+   * Handles a batch of results. Plain completions share one command, unless a different kind of result for the same
+   * task comes before them.
+   */
   private async results(results: readonly Result[], call: Call): Promise<Acknowledged[]> {
     const others = new Set<string>();
     const plain = results.filter((result) => {
@@ -210,7 +227,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     }
     const result = objectText(resultJson);
     if (result === undefined) return { taskId, errorMessage: "invalid result_json" };
-    // The SDK sends nothing for a task that was completed without a result.
+    // codeQ's SDK sends an empty field for a task that was completed without a result.
     const ending = { status, result: result === "" && status === "COMPLETED" ? "{}" : result, error, artifacts: [] };
     return acknowledged(taskId, async () => {
       checkOutcomes([reported]);
@@ -253,7 +270,10 @@ async function acknowledged(taskId: string, run: () => Promise<Partial<Acknowled
   }
 }
 
-/** Completed, with an object or nothing as its result. Whether that is valid JSON is checked with the command. */
+/**
+ * Reports whether a result is a completion without an error, whose value is empty or looks like an object. The command
+ * validates the JSON.
+ */
 function isPlain({ status, resultJson, error }: Result): boolean {
   return status === "COMPLETED" && error === "" && (resultJson.length === 0 || resultJson[0] === "{".charCodeAt(0));
 }
@@ -268,10 +288,10 @@ const missingScope = problem("PermissionDenied", "missing scope");
 
 const strict = new TextDecoder("utf-8", { fatal: true });
 
-/** The text of a JSON object, or of nothing. Undefined: it is something else. */
+/** Returns the text of a JSON object, an empty string for no bytes, or undefined for anything else. */
 function objectText(bytes: Uint8Array): string | undefined {
   if (bytes.length === 0) return "";
-  // Not `JSON.parse`, which takes seconds for a message of 16 MiB.
+  // This avoids `JSON.parse`, which takes seconds for a message of 16 MiB.
   if (!isJsonObject(bytes, 0, bytes.length) || checkJson(bytes, 0, bytes.length) !== undefined) return undefined;
   try {
     return strict.decode(bytes);
