@@ -1,3 +1,5 @@
+// Tests when cron expressions run, including changes to and from daylight saving time.
+
 import { expect, test } from "vitest";
 import { proving } from "../../../tools/scale.js";
 import { calendar, calendarFault, neverRuns } from "./calendar.js";
@@ -127,7 +129,7 @@ test("a step that leaves one hour is a fixed time when clocks change", () => {
 });
 
 const hourMs = 3_600_000;
-/** Their clocks change at night, at midnight, by two hours and by half an hour. The proof adds more zones. */
+/** These zones change their clocks at night, at midnight, by two hours and by half an hour. The proof adds more zones. */
 const zones = ["Europe/Madrid", "America/Havana", "America/Santiago", "Antarctica/Troll", "Australia/Lord_Howe"];
 if (proving)
   zones.push(
@@ -143,7 +145,7 @@ if (proving)
     "UTC",
   );
 
-/** Where a zone's clocks change within a year, to the minute. */
+/** Returns the times at which a zone's clocks change within a year, to the minute. */
 function changes(zone: string, fromMs: number): number[] {
   const found: number[] = [];
   for (let day = fromMs; day < fromMs + 365 * 24 * hourMs; day += 24 * hourMs) {
@@ -160,7 +162,7 @@ function changes(zone: string, fromMs: number): number[] {
   return found;
 }
 
-/** Every run within two days of a change, by reading the clock minute by minute. */
+/** Finds every run within two days of a clock change, by reading the clock minute by minute. */
 function expectedRuns(matches: (local: Date) => boolean, fixed: boolean, zone: string, changeMs: number): number[] {
   const runs = new Set<number>();
   const seen = new Set<number>();

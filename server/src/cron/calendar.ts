@@ -1,40 +1,47 @@
+// Computes the runs of cron expressions in their time zones, using the croner library. The engine has no calendar of
+// its own, because time zone data differs between machines.
+
 import { limits, quoted } from "@corvo/protocol";
 import type { Calendar } from "@corvo/replica";
 import { Cron, CronPattern } from "croner";
 import { latestLocalMs, momentOf, offsetMs } from "./local-time.js";
 import { isTimezone, splitTimezone, toCronerSyntax } from "./syntax.js";
 
-/**
- * Maximum number of parsed expressions in memory. The least recently used one is removed. Most schedules share few of
- * them.
- */
+/** The maximum number of cached expressions. The least recently used one is evicted first. */
 const keptMax = 4096;
 
+/** A parsed expression in the cache. */
 interface Known {
   runs: Runs;
-  /** The last result: `nextMs` is the first slot after any time from `fromMs` on. */
+  /**
+   * The last result is cached: `nextMs` is the first run after `fromMs`. It is 0 if there is none, and -1 if nothing is
+   * cached.
+   */
   fromMs: number;
   nextMs: number;
 }
 
 /** The runs of an expression in a time zone. */
 interface Runs {
-  /** The first run after a time. Undefined: there is none. */
+  /** Returns the first run after a time, or undefined if there is none. */
   after(atMs: number): number | undefined;
-  /** Runs in reverse order, starting at a time, inclusive. */
+  /** Yields the runs at or before a time, latest first. */
   back(fromMs: number): Generator<number>;
 }
 
 const known = new Map<string, Known>();
 
-/** Without years: a search through thousands of them would take seconds. */
+/**
+ * The options for croner. They allow no field for years, because a search through thousands of years would take
+ * seconds.
+ */
 const form = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as const;
 
 const never: Runs = { after: () => undefined, *back() {} };
 
 /**
- * Whether any date matches. Weekdays repeat after 28 years, but croner searches 400, which takes a fifth of a second for
- * expressions like `0 0 5W * +6`.
+ * Reports whether any date matches an expression. It searches only 28 years, after which the weekdays repeat. croner
+ * would search 400, which takes a fifth of a second for an expression like `0 0 5W * +6`.
  */
 function comes(expression: string): boolean {
   if (expression.trim().startsWith("@")) return true;
@@ -52,18 +59,21 @@ function parsed(written: string, timezone: string): Known {
   }
   const { expression, zone } = splitTimezone(written);
   const made = { runs: runsOf(toCronerSyntax(expression), zone || timezone || "UTC"), fromMs: 0, nextMs: -1 };
-  made.runs.after(0); // throws if the time zone does not exist
+  // This throws if the time zone does not exist.
+  made.runs.after(0);
   known.set(key, made);
   if (known.size > keptMax) for (const oldest of known.keys()) if (known.delete(oldest)) break;
   return made;
 }
 
 /**
- * As in Debian's cron, an expression is either an interval or a list of fixed times, which matters when clocks change. Only
- * the meaning of the hours counts, and not their spelling: `2-23/24` is the same as `2`, and `0-23` the same as `*`.
+ * Returns an expression's runs. As in Debian's cron, an expression is either an interval or a list of fixed times,
+ * which matters when clocks change. The hours are classified by their meaning and not by their spelling: `2-23/24` is
+ * the same as `2`, and `0-23` is the same as `*`.
  */
 function runsOf(expression: string, zone: string): Runs {
-  const isHourly = new CronPattern(expression, zone, form).hour.every(Boolean); // throws if the syntax is wrong
+  // This throws if the syntax is invalid.
+  const isHourly = new CronPattern(expression, zone, form).hour.every(Boolean);
   if (!comes(expression)) return never;
   const [seconds, minutes = "", hours, ...days] = expression.split(" ");
   if (isHourly)
@@ -71,7 +81,10 @@ function runsOf(expression: string, zone: string): Runs {
   return /[*?/]/.test(seconds + minutes) ? intervalRuns(expression, zone) : fixedRuns(expression, zone);
 }
 
-/** Each fixed time runs once: the first time if it occurs twice, and when the gap ends if it does not occur. */
+/**
+ * Returns the runs of fixed local times. When clocks go back, a repeated time runs only the first time. When they go
+ * forward, a skipped time runs at the end of the gap.
+ */
 function fixedRuns(expression: string, zone: string): Runs {
   const local = new Cron(expression, { ...form, timezone: "UTC", paused: true });
   return {
@@ -92,7 +105,7 @@ function fixedRuns(expression: string, zone: string): Runs {
   };
 }
 
-/** An interval runs whenever the zone's clocks show a time that matches. */
+/** Returns the runs of an interval, which runs whenever the zone's clocks show a matching time. */
 function intervalRuns(expression: string, zone: string): Runs {
   const cron = new Cron(expression, { ...form, timezone: zone, paused: true });
   return {
@@ -111,7 +124,9 @@ function* backwards(cron: Cron, fromMs: number): Generator<number> {
   }
 }
 
-/** Cron expressions, parsed by croner. croner does not support gaps that end on the next day, as in Nuuk. */
+/**
+ * The calendar that schedules use. croner does not support clock changes whose gap ends on the next day, as in Nuuk.
+ */
 export const calendar: Calendar = {
   next(expression, timezone, afterMs) {
     try {
@@ -121,7 +136,8 @@ export const calendar: Calendar = {
       one.fromMs = afterMs;
       return one.nextMs;
     } catch {
-      return 0; // it was valid when the schedule was created: the library or the time zones have changed
+      // The expression was valid when its schedule was created, so the library or the time zone data must have changed.
+      return 0;
     }
   },
   past(expression, timezone, afterMs, untilMs, max) {
@@ -138,12 +154,12 @@ export const calendar: Calendar = {
   },
 };
 
-/** Why an expression or time zone is invalid. Undefined: both are valid. */
+/** Describes what is wrong with an expression or its time zone, or returns undefined if both are valid. */
 export function calendarFault(
   expression: string,
   timezone: string,
 ): { field: "cron" | "timezone"; text: string } | undefined {
-  // Parsing takes long, and its result is kept under the whole text.
+  // The length is checked first, because parsing is slow and the cache keeps the whole text.
   if (expression.length > limits.cronBytesMax)
     return {
       field: "cron",

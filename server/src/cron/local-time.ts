@@ -1,9 +1,12 @@
-/** Time zones never change by more than this. Samoa skipped a day. */
+// Converts between UTC and local times, including those that a clock change skips or repeats. A local time is
+// represented by the Unix time that it would have in UTC.
+
+/** No time zone has ever changed its offset by more than this. The largest change was when Samoa skipped a day. */
 const windowMs = 36 * 3_600_000;
 
 const formats = new Map<string, Intl.DateTimeFormat>();
 
-/** Offset of a time zone from UTC. Throws RangeError if it does not exist. */
+/** Returns a time zone's offset from UTC at a given time. Throws a RangeError if the zone does not exist. */
 export function offsetMs(zone: string, atMs: number): number {
   let format = formats.get(zone);
   if (format === undefined) {
@@ -16,12 +19,18 @@ export function offsetMs(zone: string, atMs: number): number {
   return (sign === "-" ? -1000 : 1000) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
 }
 
-/** The latest local time of a zone within the last days. Local times are represented as if they were UTC. */
+/**
+ * Returns an upper bound for the local times that a zone's clocks have shown up to `atMs`, even if they were just set
+ * back.
+ */
 export function latestLocalMs(zone: string, atMs: number): number {
   return atMs + Math.max(offsetMs(zone, atMs), offsetMs(zone, atMs - windowMs));
 }
 
-/** When a local time occurs: the first moment if there are two, the end of the gap if there is none. */
+/**
+ * Returns the Unix time of a local time. If it occurs twice, that is the first occurrence. If it is skipped, that is
+ * the end of the gap.
+ */
 export function momentOf(zone: string, localMs: number): number {
   const before = offsetMs(zone, localMs - windowMs);
   const after = offsetMs(zone, localMs + windowMs);

@@ -66,7 +66,8 @@ function translateTerm(written: string, field: Field): string {
   const from = Number(first ?? min);
   const to = Number(last ?? (stepText === undefined ? from : Math.max(from, max)));
   const step = Number(stepText ?? 1);
-  const highest = field === weekday ? 7 : max; // Sunday is both 0 and 7
+  // Sunday can be written as either 0 or 7.
+  const highest = field === weekday ? 7 : max;
   if (Math.min(from, to) < min || Math.max(from, to) > highest)
     throw new Error(`${quoted(written)} is not a valid ${name}; use ${min} to ${highest}`);
   if (step === 0) throw new Error(`the step in ${quoted(written)} must be at least 1`);
@@ -74,7 +75,8 @@ function translateTerm(written: string, field: Field): string {
   const values: number[] = [];
   for (let value = from; value <= (to < from ? to + size : to); value += step)
     values.push(min + ((value - min) % size));
-  // A step stays a step, because it marks the expression as an interval when clocks change.
+  // A step is not expanded into a list, because it marks the expression as an interval, which matters when clocks
+  // change.
   return stepText !== undefined && values.length > 1 && from < to ? `${from}-${to}/${step}` : values.join(",");
 }
 

@@ -11,12 +11,14 @@ import { callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 
 /**
- * The number of each call's commands that have not been rejected. Pending commands count, because a call can finish
- * first.
+ * Counts each call's commands that have not been rejected. Pending commands count too, because a call can end before
+ * they are applied.
  */
 const counts = new WeakMap<Call, { commands: number }>();
 
-/** What a call has decided, for its audit record, if its response does not say so. */
+/**
+ * A description of what a call did, for its audit record. A handler sets it if its response has no `decision` field.
+ */
 export const decisions = new WeakMap<Call, string>();
 
 /** Counts the commands of a call from now on. Returns a function that says whether the call may have changed something. */

@@ -73,11 +73,13 @@ export function commandHandler(deps: RpcDeps, rule: CommandRule, respond: Respon
   return {
     kind: "unary",
     handle(call, request) {
-      if (rule.addsJobs) acceptNewJobs(deps, call, { verb: rule.verb, body: request }); // before the request is checked
+      // A server that has no room rejects new jobs before it spends time on validating them.
+      if (rule.addsJobs) acceptNewJobs(deps, call, { verb: rule.verb, body: request });
       const json = checkedJson(call, request);
       return json instanceof Promise
         ? json.then((checked) => {
-            checkStep(deps, call); // a long request is checked in turns
+            // A long request is validated over several turns, during which the caller may have lost access.
+            checkStep(deps, call);
             return execute(deps, call, rule, respond, checked.request, checked);
           })
         : execute(deps, call, rule, respond, request, json);
@@ -125,8 +127,8 @@ export function submitValid(
 }
 
 /**
- * Throws while memory or disk space is short. A retry of an executed request passes, so that the caller learns of its
- * jobs.
+ * Throws while memory or disk space is short. A retry of a request that was already executed is accepted, so that the
+ * caller learns its job IDs.
  */
 function acceptNewJobs(
   { replica }: RpcDeps,
@@ -196,7 +198,10 @@ export function validate(
 const limitVerbs = new Set<Verb | undefined>(LimitService.methods.map((method) => findVerb(method)));
 const configureQueues = accessOf(QueueService.method.setConcurrency, restExtensions);
 
-/** The engine checks this permission, because a limit can gain patterns while a command is on its way to the log. */
+/**
+ * Returns a flag for the engine if the caller may not configure queues. The engine makes that check, because a limit
+ * can gain patterns while a command is on its way to the log.
+ */
 function permissionFlags(call: Call, verb: Verb): number {
   const isDenied = limitVerbs.has(verb) && principalOf(call)?.identity.may(configureQueues) === false;
   return isDenied ? commandFlags.cannotConfigureQueues : 0;

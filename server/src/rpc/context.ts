@@ -1,4 +1,4 @@
-// Derives from a call for whom the engine should act: the caller's name, namespace and queue scope.
+// Derives from a call on whose behalf the engine should act: the caller's name, namespace and queue scope.
 import type { Reads } from "@corvo/engine";
 import { commandFlags } from "@corvo/protocol";
 import type { Command, Replica } from "@corvo/replica";

@@ -21,7 +21,10 @@ export async function resolveJobId(deps: RpcDeps, call: Call, idOrKey: string): 
   return (await findJob(deps, call, id))?.id ?? "";
 }
 
-/** Returns the error for a key in a request that continues an earlier one. `what` starts a sentence. */
+/**
+ * Returns the error for a job key in a request that continues an earlier one. `what` is the subject of the message's
+ * sentence.
+ */
 export function needsJobId(what: string): RpcError {
   const message = `${what} needs the job's ID, because a key can pass to another job between two requests. Get the job by its key first.`;
   return rejected("INVALID_VALUE", message, { field: "job_id" });
@@ -53,12 +56,15 @@ export async function withWarmValues<T>(
   return replica.engine.appliedIndex === index ? result : query();
 }
 
-/** Finds a job for any caller. */
+/** Works like `findJob`, but takes a function that returns the caller instead of a call. */
 export function findJobOf(deps: RpcDeps, caller: () => Caller, text: string): Promise<JobRecord | undefined> {
   return queryJob(deps, caller, text, wholeRecord);
 }
 
-/** Reads something of a job. `live` returns undefined if the job is not in memory. */
+/**
+ * Describes how to read a value from a live job and from an archived job. `live` returns undefined if the job is not in
+ * memory.
+ */
 interface JobQuery<T> {
   live(engine: Reads, id: ParsedId): T | undefined;
   archived(engine: Reads, bytes: Uint8Array, record: JobRecord): T;

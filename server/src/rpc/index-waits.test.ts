@@ -1,3 +1,5 @@
+// Tests how reads wait for a log index.
+
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ManualClock } from "@corvo/protocol";
 import { expect, it } from "vitest";

@@ -1,3 +1,5 @@
+// Tests how long requests are processed in steps.
+
 import { create, toBinary } from "@bufbuild/protobuf";
 import { EnqueueBatchRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type CheckedJson, defaultOptions, validateEnqueueBatch } from "@corvo/protocol";

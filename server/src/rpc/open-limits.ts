@@ -6,11 +6,11 @@ import type { ServerOptions } from "../config/options.js";
 /** One key can use a third of the event streams and of the waiting fetches. */
 const eventStreamsMax = 12_000;
 const waitingFetchesMax = 60_000;
-/** This counts running and waiting searches. A single client can use half of them. */
+/** The maximum number of running and waiting searches. A single client can use half of them. */
 const searchesMax = 256;
-/** Each synchronous bulk operation holds up to a megabyte of finished jobs, and copies of them. */
+/** Synchronous bulk operations are limited because each holds up to a megabyte of finished jobs, and copies of them. */
 const bulkActionsMax = 128;
-/** This counts the reads that wait for the engine or the search index to reach a log index. */
+/** The maximum number of reads that wait for the engine or the search index to reach a log index. */
 const waitingReadsMax = 6000;
 /** Exports are limited because each one remembers all jobs that it has seen. */
 const exportsMax = 8;

@@ -28,6 +28,7 @@ function turnIn(queue: FairQueue<() => void>, client: string, call: Waiter): Pro
   });
 }
 
+/** Hands out turns to read, going round the tenants that are waiting. */
 export class ReadTurns {
   readonly #waiting = new FairQueue<() => void>();
   #running = false;

@@ -1,3 +1,5 @@
+// Tests the adapter between Connect services and the transport.
+
 import { create, toBinary } from "@bufbuild/protobuf";
 import type { Interceptor, ServiceImpl } from "@connectrpc/connect";
 import { AdminService, RestoreRequestSchema, RestoreResponseSchema } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -86,7 +88,7 @@ it("ends a stream of responses with its call, even while the method waits", asyn
     async *backup() {
       yield { data: Buffer.from("one") };
       waits();
-      await new Promise(() => {}); // for ever
+      await new Promise(() => {}); // This never resolves.
     },
   });
   const sent: Uint8Array[] = [];
@@ -111,7 +113,7 @@ it("hands a stream of requests to the method one by one, and answers at its end"
   const open = stream.open(call(), { send: (message) => void sent.push(Buffer.from(message)), end() {} });
   const reused = part("ab");
   await open.message(reused);
-  reused.fill(0); // the transport may write over a request that was taken
+  reused.fill(0); // The transport may overwrite a request once it has been handed over.
   await open.message(part("cd"));
   await open.end();
   expect(sent.map((bytes) => decode(RestoreResponseSchema, bytes).clusterId)).toEqual(["abcd"]);

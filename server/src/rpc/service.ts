@@ -148,7 +148,8 @@ function clientStream(clock: Clock, { method, impl }: Implementation<"client_str
             .catch(() => {}),
       );
       const response = impl(readable, context);
-      response.catch(() => {}); // reported with the next message, or at the end
+      // The error is reported with the next message, or when the stream ends.
+      response.catch(() => {});
       return {
         // A write fails if the service has stopped reading; its own error contains the reason. The bytes are copied,
         // because the service may read them later.

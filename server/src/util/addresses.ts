@@ -3,7 +3,10 @@ import { BlockList, isIP } from "node:net";
 
 type Headers = (name: string) => string | undefined;
 
-/** Parses networks like `10.0.0.0/8, 192.168.1.4, fd00::/8`, separated by commas. Throws an error for people. */
+/**
+ * Parses a comma-separated list of networks, such as `10.0.0.0/8, 192.168.1.4, fd00::/8`. Throws a readable error if
+ * one is invalid.
+ */
 export function readNetworks(text: string): BlockList {
   const networks = new BlockList();
   for (const one of text.split(",").map((part) => part.trim())) {
@@ -19,7 +22,7 @@ export function readNetworks(text: string): BlockList {
   return networks;
 }
 
-/** True if an address is in one of the networks. IPv4-mapped IPv6 addresses count as IPv4. */
+/** Reports whether an address is in one of the networks. IPv4-mapped IPv6 addresses count as IPv4. */
 export function isIn(networks: BlockList, address: string): boolean {
   const plain = plainAddress(address);
   const version = isIP(plain);
@@ -32,7 +35,7 @@ export function isLoopback(address: string): boolean {
   return address === "127.0.0.1" || address === "::1" || isIn(loopback, address);
 }
 
-/** Removes the IPv6 form of an IPv4 address, brackets, port and zone. */
+/** Returns an address without brackets, port or zone. An IPv4-mapped IPv6 address becomes a plain IPv4 address. */
 export function plainAddress(address: string): string {
   if (isIP(address) === 4) return address;
   const bare = /^\[(.*)\](:\d+)?$/.exec(address)?.[1] ?? /^([\d.]+):\d+$/.exec(address)?.[1] ?? address;
@@ -40,8 +43,8 @@ export function plainAddress(address: string): string {
 }
 
 /**
- * Address of the client: the peer's or, if that is a trusted proxy, the last one in `X-Forwarded-For` that is not. The
- * client itself may have written the addresses before it.
+ * Returns the client's address. That is the peer's address or, if the peer is a trusted proxy, the last address in
+ * `X-Forwarded-For` that is not a trusted proxy. Earlier addresses are ignored, because the client can forge them.
  */
 export function clientAddress(header: Headers, peer: string, trustedProxies: BlockList | undefined): string {
   if (trustedProxies === undefined || !isIn(trustedProxies, peer)) return peer;
@@ -56,7 +59,7 @@ export function clientAddress(header: Headers, peer: string, trustedProxies: Blo
   return client;
 }
 
-/** Whether a proxy has said from where a request came, in the one header that counts here. */
+/** Reports whether `X-Forwarded-For` ends with a valid address, which means that a proxy has named the client. */
 export function namesClient(header: Headers): boolean {
   return isIP(hopsOf(header).pop()!) !== 0;
 }
@@ -74,8 +77,8 @@ function hopsOf(header: Headers): string[] {
 }
 
 /**
- * The part of an address that a client cannot easily change: the whole IPv4 address, or the first 64 bits of an IPv6
- * address.
+ * Returns the part of an address that a client cannot easily change: a whole IPv4 address, or the first 64 bits of an
+ * IPv6 address.
  */
 export function clientNetwork(address: string): string {
   const plain = plainAddress(address);

@@ -13,7 +13,7 @@ import type { Call } from "@corvo/transport";
 
 const callKey = createContextKey<Call | undefined>(undefined, { description: "call" });
 
-/** The call for which a method of a service runs. */
+/** Returns the call for which a service's method runs. */
 export function callOf(context: HandlerContext): Call {
   return context instanceof CallContext ? context.call : callIn(context.values);
 }
@@ -25,7 +25,7 @@ export function callIn(values: ContextValues): Call {
   return call;
 }
 
-/** A call as services see it. Its parts are created when a service asks for them. */
+/** Presents a call to a Connect service. Headers and the abort signal are created only if the service asks for them. */
 export class CallContext implements HandlerContext {
   private headersOut: Headers | undefined;
   private trailersOut: Headers | undefined;
@@ -74,7 +74,7 @@ export class CallContext implements HandlerContext {
   readonly timeoutMs = (): number | undefined =>
     this.call.deadlineMs === undefined ? undefined : Math.max(0, this.call.deadlineMs - this.clock.monotonicMs());
 
-  /** Hands over the headers that the service has set. */
+  /** Copies the headers and trailers that the service has set to the call. */
   sendHeaders(): void {
     for (const [name, value] of this.headersOut ?? []) this.call.addHeader(name, value);
     for (const [name, value] of this.trailersOut ?? []) this.call.addTrailer(name, value);
@@ -82,7 +82,7 @@ export class CallContext implements HandlerContext {
   }
 }
 
-/** A unary call as interceptors see it. */
+/** Presents a unary call to Connect interceptors. */
 export class InterceptedCall implements UnaryRequest {
   readonly stream = false;
 

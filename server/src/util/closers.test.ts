@@ -1,3 +1,5 @@
+// Tests that resources are closed once and in reverse order.
+
 import { expect, it } from "vitest";
 import { Closers } from "./closers.js";
 

@@ -1,10 +1,12 @@
-// Collects what a start has opened, so that it can be closed in reverse order.
+// Collects the resources that the server opens while it starts, so that they can be closed in reverse order.
 
 export interface Closable {
   close(): void | Promise<void>;
 }
 
-/** Resources that the server has opened. Closes them in reverse order, also if a later step of the start fails. */
+/**
+ * Holds opened resources and closes them in reverse order, whether the server stops or a later step of its start fails.
+ */
 export class Closers {
   private readonly opened: Closable[] = [];
   private closing: Promise<void> | undefined;
@@ -14,7 +16,7 @@ export class Closers {
     return one;
   }
 
-  /** Closes everything once. If one fails, closes the rest, then throws the first error. */
+  /** Closes every resource once. If one fails, the others are still closed, and then the first error is thrown. */
   close(): Promise<void> {
     return (this.closing ??= this.closeAll());
   }

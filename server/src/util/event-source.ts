@@ -16,7 +16,7 @@ export function isOutputEventSource({ url = "", headers }: NodeRequest): boolean
   return outputJobId(url) !== undefined && headers.accept === "text/event-stream" && !url.includes("follow=false");
 }
 
-/** Sends the head of an event stream, and tells the client how soon to reconnect. */
+/** Sends the headers of an event stream, and tells the client how soon to reconnect. */
 export function beginEventStream(response: NodeResponse): ServerResponse {
   const res = response as ServerResponse;
   res.writeHead(200, {

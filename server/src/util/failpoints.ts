@@ -3,7 +3,10 @@ import { setFailpointHook } from "@corvo/protocol";
 
 let passed: (name: string) => void = () => {};
 
-/** `CORVO_FAILPOINT=name:n`: ends this process the n-th time it passes the named place. For durability tests. */
+/**
+ * Takes the value of `CORVO_FAILPOINT`, which is `name:n`, and kills this process the n-th time that it passes that
+ * failpoint.
+ */
 export function killAtFailpoint(given: string | undefined): void {
   if (given === undefined || given === "") return;
   const [name, hit] = given.split(":");
@@ -14,7 +17,7 @@ export function killAtFailpoint(given: string | undefined): void {
   setFailpointHook(passed);
 }
 
-/** The storage package has its own names for failpoints. */
+/** Reports that the storage package, which has its own failpoint names, has passed a failpoint. */
 export function atStorageFailpoint(name: string): void {
   passed(name);
 }

@@ -12,7 +12,8 @@ export async function replaceFile(root: string, name: string, text: string): Pro
   } finally {
     await made.close();
   }
-  await chmod(`${path}.tmp`, 0o600); // it may have existed
+  // The temporary file may have existed with other permissions.
+  await chmod(`${path}.tmp`, 0o600);
   await rename(`${path}.tmp`, path);
   await syncDirectory(root);
 }

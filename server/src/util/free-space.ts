@@ -6,7 +6,7 @@ import { sharedRun } from "./shared-run.js";
 
 const readers = new Map<string, () => Promise<number>>();
 
-/** Bytes that this process can still write to the disk of a directory. */
+/** Returns how many bytes this process can still write to a directory's disk. */
 export function freeBytesOf(directory: string): Promise<number> {
   let reader = readers.get(directory);
   if (reader === undefined) readers.set(directory, (reader = sharedRun(() => readFreeBytes(directory))));
@@ -37,5 +37,6 @@ export function recentFreeSpace(directory: string, clock: Clock): () => FreeDisk
 
 async function readFreeBytes(directory: string): Promise<number> {
   const { bfree, bavail, bsize } = await statfs(directory);
-  return bsize * (process.getuid?.() === 0 ? bfree : bavail); // root may use the reserved blocks
+  // Only root may use the file system's reserved blocks.
+  return bsize * (process.getuid?.() === 0 ? bfree : bavail);
 }

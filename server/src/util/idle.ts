@@ -5,7 +5,9 @@ import type { Clock } from "@corvo/protocol";
 
 /** A part of the server that works in the background. */
 export interface BackgroundWork {
-  /** Whether it has nothing to do now. Work that waits for a later time, such as a retry, does not count. */
+  /**
+   * This is true if the part has nothing to do now. Work that waits for a later time, such as a retry, does not count.
+   */
   readonly isIdle: boolean;
   /** Resolves when `isIdle` has become true. It may start work early that would wait to be batched. */
   whenIdle(): Promise<void>;

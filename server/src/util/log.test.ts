@@ -1,3 +1,5 @@
+// Tests the format of the server's log.
+
 import { expect, it, vi } from "vitest";
 import { openLog } from "./log.js";
 

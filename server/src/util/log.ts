@@ -2,7 +2,7 @@
 // lines.
 import { pino } from "pino";
 
-/** Log output of the server. Lines never contain payloads, keys or headers. */
+/** The server's log. Its lines must never contain payloads, keys or headers. */
 export interface Log {
   debug(message: string, facts?: Record<string, unknown>): void;
   info(message: string, facts?: Record<string, unknown>): void;
@@ -12,7 +12,7 @@ export interface Log {
 
 const levels = ["debug", "info", "warn", "error"] as const;
 
-/** A log that gives each line to `write`. */
+/** Returns a log that passes each line to `write`. */
 export function logTo(write: (level: keyof Log, ...line: Parameters<Log["info"]>) => void): Log {
   const of =
     (level: keyof Log): Log["info"] =>
@@ -29,13 +29,13 @@ export function openLog(level: (typeof levels)[number], format: "text" | "json")
   return withoutFloods(openOutput(level, format));
 }
 
-/** Maximum number of lines with the same message within `floodMs`. */
+/** The maximum number of lines with the same message within `floodMs`. */
 const sameLinesMax = 100;
 const floodMs = 10_000;
 
 /**
- * Callers can cause many lines as often as they like, and would fill the disk and push out the others. Those above the
- * limit are only counted. Level `debug` has no limit: who selects it wants every request.
+ * Limits repeated lines, because callers could otherwise fill the disk and bury other lines. Lines above the limit are
+ * only counted. The `debug` level has no limit, because whoever selects it wants to see every request.
  */
 function withoutFloods(log: Log): Log {
   const counts = new Map<string, { level: "info" | "warn" | "error"; lines: number }>();
@@ -93,12 +93,15 @@ function openOutput(level: (typeof levels)[number], format: "text" | "json"): Lo
 }
 
 /**
- * The reader of the log has ended, or its disk is full. The server continues: an exception here would be logged, fail
- * again, and so on.
+ * Ignores an error from writing the log, which means that its reader has exited or its disk is full. An exception here
+ * would itself be logged, and fail again without end.
  */
 function dropLines(): void {}
 
-/** What JSON leaves as it is, but terminals obey: control characters, marks that change the direction, other line ends. */
+/**
+ * Matches the characters that JSON does not escape but terminals act on: control characters, text direction marks and
+ * Unicode line breaks.
+ */
 const unsafe = /[\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g;
 
 function quote(value: string): string {

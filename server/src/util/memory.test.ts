@@ -1,3 +1,5 @@
+// Tests how the process's memory limit is found.
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 
-/** Files with the memory limit of a container: control groups version 2, then version 1. */
+/** The files that hold a container's memory limit, in cgroups version 2 and version 1. */
 const limitFiles = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
 
-/** Memory that this process may use: that of the machine, or the limit of its container if that is lower. */
+/** Returns how much memory this process may use: the machine's memory, or its container's limit if that is lower. */
 export function memoryBytes(
   machineBytes = totalmem(),
   constrainedBytes = process.constrainedMemory(),

@@ -1,3 +1,5 @@
+// Tests the helpers that convert messages for RPCs.
+
 import { create, toBinary } from "@bufbuild/protobuf";
 import { BulkRequestSchema } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { ProducerEventSchema } from "@corvo/gen/producerpb/producer_pb.js";
@@ -29,7 +31,7 @@ test("malformed bytes are refused in the same words", () => {
 });
 
 test("unknown fields take no memory", () => {
-  const unknown = Buffer.alloc(999, Buffer.from([0xf8, 0x7f, 0])); // field 2047, 333 times
+  const unknown = Buffer.alloc(999, Buffer.from([0xf8, 0x7f, 0])); // This repeats field 2047 333 times.
   const message = decode(BulkRequestSchema, Buffer.concat([request, unknown]));
   expect(Buffer.compare(toBinary(BulkRequestSchema, message), request)).toBe(0);
   expect([...decodeSteps(BulkRequestSchema, unknown)]).toHaveLength(1);

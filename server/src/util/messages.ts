@@ -16,12 +16,12 @@ import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { malformedText, messageParts, partsRefusal, type Refusal } from "@corvo/protocol";
 import { RpcError, rejected } from "@corvo/transport";
 
-/** Keeping an unknown field of 2 bytes takes 300: a body of 16 MiB would take all memory. */
+/** Unknown fields are dropped. Keeping one of 2 bytes takes 300 bytes, so a body of 16 MiB could use up all memory. */
 const known = { readUnknownFields: false };
 
 /**
- * Decodes a request without its unknown fields. Invalid bytes, and more parts than JSON may have, are errors of the
- * caller.
+ * Decodes a request without its unknown fields. Throws an RpcError if the bytes are invalid, or if the message has more
+ * values than a JSON request may have.
  */
 export function decode<M extends DescMessage>(schema: M, bytes: Uint8Array): MessageShape<M> {
   checkParts(schema, bytes);
@@ -32,7 +32,7 @@ export function decode<M extends DescMessage>(schema: M, bytes: Uint8Array): Mes
   }
 }
 
-/** Decoding takes less than a millisecond for this size. */
+/** A large request is decoded in parts of this size, each of which takes less than a millisecond. */
 const partBytesMax = 64 * 1024;
 
 /** Decodes a large request in steps, so that other work can run between them. */
@@ -64,8 +64,8 @@ export function encode<M extends DescMessage>(schema: M, response: MessageInitSh
 }
 
 /**
- * A field of a response that is encoded already, for `$unknown`. A long response that consists of such fields is not
- * encoded in one turn of the event loop.
+ * Wraps an encoded message as a field for a response's `$unknown` list. A long response can then be encoded piece by
+ * piece, over several turns of the event loop.
  */
 export function encodedField({ number: no }: DescField, bytes: Uint8Array): UnknownField {
   return { no, wireType: WireType.LengthDelimited, data: new BinaryWriter().bytes(bytes).finish() };
@@ -73,12 +73,12 @@ export function encodedField({ number: no }: DescField, bytes: Uint8Array): Unkn
 
 export { timeMsMax, timestamp } from "@corvo/protocol";
 
-/** Lower-case name of a state, as REST shows it. */
+/** Returns the lower-case name of a job state, as the REST API shows it. */
 export function stateName(state: number): string {
   return JobState[state].toLowerCase();
 }
 
-/** The only place where a refusal becomes an exception. */
+/** Converts an error value from validation or the engine to an exception that the transport can send. */
 export function toRpcError(refusal: Refusal): RpcError {
   return new RpcError(refusal.code, refusal.reason, refusal.message, {
     field: refusal.field,

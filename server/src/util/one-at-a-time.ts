@@ -2,7 +2,10 @@
 import type { Reason } from "@corvo/protocol";
 import { rejected } from "@corvo/transport";
 
-/** Allows one caller at a time; others get an error. */
+/**
+ * Allows one operation of a kind at a time. `enter` throws while another is running, and returns the function that ends
+ * the operation.
+ */
 export class OneAtATime {
   private busy = false;
 

@@ -2,5 +2,5 @@
 import { randomFillSync } from "node:crypto";
 import type { Random } from "@corvo/protocol";
 
-/** Random bytes from the operating system. */
+/** Takes random bytes from the operating system. */
 export const nodeRandom: Random = { fill: (bytes) => void randomFillSync(bytes) };

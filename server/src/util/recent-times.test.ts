@@ -1,3 +1,5 @@
+// Tests the histogram of recent durations.
+
 import { expect, it } from "vitest";
 import { RecentTimes } from "./recent-times.js";
 

@@ -1,12 +1,15 @@
 // A small histogram of the durations of the last 30 to 60 seconds, for percentiles in the status.
 
-/** Each bucket ends a tenth above the one before. */
+/** Each bucket's upper bound is 10 % above that of the previous bucket. */
 const step = 1.1;
 const shortestMs = 0.01;
-const buckets = 160; // up to 40 s
+// This many buckets cover durations of up to about 40 s.
+const buckets = 160;
 const halfMs = 30_000;
 
-/** Time spans of the last 30 to 60 s. Adding one takes as long as a logarithm. */
+/**
+ * Counts durations in two windows of 30 s, the current one and the previous one. Adding a duration costs one logarithm.
+ */
 export class RecentTimes {
   private counts = new Float64Array(buckets);
   private before = new Float64Array(buckets);
@@ -41,7 +44,7 @@ export class RecentTimes {
     return shortestMs * step ** (buckets - 1);
   }
 
-  /** Forgets what is older than two halves. */
+  /** Starts a new window if the current one is over, and forgets the durations that are too old. */
   private turn(nowMs: number): void {
     const passedMs = nowMs - this.startMs;
     if (passedMs < halfMs) return;

@@ -1,3 +1,5 @@
+// Tests which unexpected errors end the process.
+
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
 import { isConnectionError } from "./uncaught.js";

@@ -2,8 +2,8 @@
 import type { Log } from "./log.js";
 
 /**
- * Codes of errors that only occur in operations on a connection: Node's HTTP and streams, the HTTP parser, the network.
- * Storage, consensus and engine do not use them.
+ * Matches the error codes that only connections produce: those of Node's HTTP and stream modules, the HTTP parser and
+ * the network. Storage, Raft and the engine do not use them.
  */
 const ofConnections = /^(ERR_HTTP|ERR_STREAM_|ERR_SOCKET_|HPE_|ECONNRESET$|ECONNABORTED$|EPIPE$|ETIMEDOUT$|ENOTCONN$)/;
 
@@ -28,8 +28,8 @@ export function detach(task: string, work: Promise<unknown> | undefined): void {
 }
 
 /**
- * Handles exceptions outside the guards of connections, for example from callbacks of Node itself. Those of a
- * connection or a detached task are reported, and the process continues. After any other one, it exits.
+ * Installs the handler for uncaught exceptions, such as those from Node's own callbacks. An error from a connection or
+ * a detached task is reported, and the process continues. Any other error ends the process.
  */
 export function onUncaught(log: Log, connectionFailed: (cause: unknown) => void): void {
   process.on("uncaughtException", (cause) => {
