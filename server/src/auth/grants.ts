@@ -34,7 +34,7 @@ export class Granting {
   }
 
   /** Throws if one of the roles has permissions that the caller does not have. */
-  roles({ identity }: Principal, roles: readonly string[]): void {
+  assertMayGrantRoles({ identity }: Principal, roles: readonly string[]): void {
     if (identity.role === "admin") return;
     // An admin can also select other namespaces, which a comparison of permissions would not reveal.
     if (roles.includes("admin")) throw forbidden('Only an admin can grant the role "admin".');
@@ -43,11 +43,11 @@ export class Granting {
     // An unknown role is rejected, because another caller could later create it with more permissions.
     if (missing !== undefined) throw rejected("NOT_FOUND", `role "${missing}" not found`, { field: "role" });
     const custom = roles.flatMap((role) => known.get(role)?.role ?? []);
-    this.methods(identity, (access) => allows(access, roles, custom));
+    this.assertHasPermissions(identity, (access) => allows(access, roles, custom));
   }
 
   /** Throws if a key has more access than the caller. */
-  reach(who: Principal, key: Reach): void {
+  assertMayGrantReach(who: Principal, key: Reach): void {
     if (!who.overAll && key.namespace !== who.namespace)
       throw forbidden(`You only have access to the namespace ${who.namespace}.`);
     if (!scopeWithin(key.queueScope, who.identity.queueScope))
@@ -67,22 +67,23 @@ export class Granting {
    * itself, and may not add any for keys or users with more access than its own. It also may not change a role that
    * other namespaces use, because every change ends their open calls.
    */
-  permissions(who: Principal, role: string, wanted: CustomRole): void {
+  assertMaySetPermissions(who: Principal, role: string, wanted: CustomRole): void {
     if (who.overAll && who.identity.expiresAtMs === 0) return;
-    this.methods(who.identity, (access) => wanted.allows(access));
+    this.assertHasPermissions(who.identity, (access) => wanted.allows(access));
     const before = this.directory.roles.get(role)?.role ?? new CustomRole([]);
     if (before.text === wanted.text) return;
-    if (this.accesses().some((access) => wanted.allows(access) && !before.allows(access))) this.extend(who, role);
-    this.withdraw(who, role);
+    if (this.accesses().some((access) => wanted.allows(access) && !before.allows(access)))
+      this.assertMayExtendRole(who, role);
+    this.assertMayChangeRole(who, role);
   }
 
-  private extend(who: Principal, role: string): void {
-    for (const key of this.keysWith(role)) this.reach(who, key);
-    for (const grant of this.grants()) if (readGrant(grant).role === role) this.people(who, grant);
+  private assertMayExtendRole(who: Principal, role: string): void {
+    for (const key of this.keysWith(role)) this.assertMayGrantReach(who, key);
+    for (const grant of this.grants()) if (readGrant(grant).role === role) this.assertMayGrantToUsers(who, grant);
   }
 
   /** Throws if the caller may not change or delete a custom role, because another namespace uses it. */
-  withdraw(who: Principal, role: string): void {
+  assertMayChangeRole(who: Principal, role: string): void {
     if (this.lockedRoles(who).has(role))
       throw forbidden(
         `You cannot change the role "${role}", because other namespaces use it and you only have access to the namespace ${who.namespace}.`,
@@ -118,17 +119,17 @@ export class Granting {
    * Throws if a single sign-on grant gives users more access than the caller has. A grant without `@namespace` applies
    * in every namespace.
    */
-  people(who: Principal, grant: string): void {
+  assertMayGrantToUsers(who: Principal, grant: string): void {
     const { namespace } = readGrant(grant);
     if (namespace === undefined && !who.overAll)
       throw forbidden(
         `The role "${grant}" applies to users of all namespaces, but you only have access to the namespace ${who.namespace}.`,
       );
-    this.reach(who, { namespace: namespace ?? who.namespace, queueScope: "", expiresAtMs: 0 });
+    this.assertMayGrantReach(who, { namespace: namespace ?? who.namespace, queueScope: "", expiresAtMs: 0 });
   }
 
   /** Throws if `granted` allows a method that the identity itself may not call. */
-  private methods(identity: Identity, granted: (access: HttpAccess) => boolean): void {
+  private assertHasPermissions(identity: Identity, granted: (access: HttpAccess) => boolean): void {
     const tooMuch = this.accesses().find((access) => granted(access) && !identity.may(access));
     if (tooMuch !== undefined)
       throw forbidden(

@@ -55,7 +55,7 @@ export class JobTokens {
     };
     const body = Buffer.from(JSON.stringify(claims)).toString("base64url");
     return {
-      token: `${prefix}${body}.${this.keys.derive(this.covered(body, claims)).toString("base64url")}`,
+      token: `${prefix}${body}.${this.keys.derive(this.textToSign(body, claims)).toString("base64url")}`,
       expiresAtMs,
     };
   }
@@ -70,7 +70,7 @@ export class JobTokens {
     const given = Buffer.from(signature, "base64url");
     if (
       claims === undefined ||
-      !this.keys.allDerived(this.covered(body, claims)).some((one) => timingSafeEqual(one, given))
+      !this.keys.allDerived(this.textToSign(body, claims)).some((one) => timingSafeEqual(one, given))
     )
       return invalidToken();
     const { subject, namespace } = claims;
@@ -87,7 +87,7 @@ export class JobTokens {
    * Returns the text that a token's signature covers. It includes `Sessions.markOf` for the creator, so that a token
    * stays invalid when a disabled key is enabled again.
    */
-  private covered(body: string, { subject }: Claims): string {
+  private textToSign(body: string, { subject }: Claims): string {
     return `job token ${body} ${this.sessions.markOf(subject)}`;
   }
 }

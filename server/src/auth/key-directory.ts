@@ -61,7 +61,7 @@ export class Directory {
     /** Returns the current time in Unix milliseconds. */
     private readonly nowMs: () => number,
     /** This is true if flags set up single sign-on, which turns authentication on even without a key or a password. */
-    private readonly closed: boolean,
+    private readonly hasSsoFlags: boolean,
   ) {
     this.anonymous.role = "admin";
     this.passwordDigest = digest(adminPassword);
@@ -77,10 +77,10 @@ export class Directory {
    */
   get open(): boolean {
     this.refresh();
-    return this.needsNothing;
+    return this.isOpen;
   }
-  private get needsNothing(): boolean {
-    return this.password === undefined && !this.hasKeys && !this.closed;
+  private get isOpen(): boolean {
+    return this.password === undefined && !this.hasKeys && !this.hasSsoFlags;
   }
   get passwordSet(): boolean {
     return this.password !== undefined;
@@ -104,7 +104,7 @@ export class Directory {
     if (known !== undefined) return this.valid(known);
     const text = credential.trim();
     if (this.password !== undefined && timingSafeEqual(digest(text), this.passwordDigest)) return this.password;
-    if (this.needsNothing) return this.anonymous;
+    if (this.isOpen) return this.anonymous;
     if (text === "") return unauthenticated("missing API key");
     const identity = this.secret === undefined ? undefined : this.byHash.get(this.hashOf(text));
     if (identity === undefined || identity.gone !== undefined) return unauthenticated("invalid API key");
@@ -118,7 +118,7 @@ export class Directory {
   /** Returns the identity with its current permissions, or an error if it has been revoked or has expired. */
   valid(identity: Identity): Identity | RpcError {
     if (this.version !== this.engine.authVersion) this.refresh();
-    if (identity === this.anonymous && !this.needsNothing) return unauthenticated("missing API key");
+    if (identity === this.anonymous && !this.isOpen) return unauthenticated("missing API key");
     if (identity.gone !== undefined) return identity.gone;
     const isUser = identity.credential === "sso";
     if (identity.expiresAtMs !== 0 && identity.expiresAtMs <= this.nowMs())

@@ -207,7 +207,7 @@ export function principalOf(call: Call): Principal | undefined {
  * Returns a view of a call with a frozen copy of its caller's current access, because a key can change during a long
  * read.
  */
-export function withAccessOfNow(call: Call): Call {
+export function withFrozenAccess(call: Call): Call {
   const who = principalOf(call);
   if (who === undefined) return call;
   const identity = Object.assign(Object.create(Identity.prototype), who.identity) as Identity;

@@ -51,7 +51,7 @@ const checkers: Record<string, (issuer: string) => (token: string, peer: string)
     const guard = { providerWaits: fewWaits(), blocked: () => undefined };
     const access = new CodeqAccess({ producer, rateLimit: {} } as never, Date.now, guard as never, {} as never);
     return (token, peer) =>
-      access.ofStream("producer", token, { peer } as never).then(
+      access.authenticateStream("producer", token, { peer } as never).then(
         ({ rights }) => rights.id,
         ({ message }) => message,
       );

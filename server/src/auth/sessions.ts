@@ -82,7 +82,7 @@ export class Sessions {
   private signed(subject: string, lastsMs: number): { session: Session; text: string } {
     const session = this.create(subject, lastsMs);
     const signed = `${session.id}.${session.expiresAtMs}.${subject}`;
-    return { session, text: `${signed}.${this.keys.sign(covered(signed, session)).toString("hex")}` };
+    return { session, text: `${signed}.${this.keys.sign(textToSign(signed, session)).toString("hex")}` };
   }
 
   sessionOf(id: string, subject: string, expiresAtMs: number): Session {
@@ -107,14 +107,15 @@ export class Sessions {
   findAlsoExpired(text: string, wanted = ""): { session: Session; identity: Identity } | RpcError {
     const [, signed, id, expiresAt, subject, signature] =
       /^(([0-9a-f]{32})\.(\d{1,15})\.([0-9a-f]{64}|password|sso-[\w-]+))\.([0-9a-f]{64})$/.exec(text) ?? [];
-    if (signed === undefined || !this.directory.hasSecret) return over();
+    if (signed === undefined || !this.directory.hasSecret) return sessionEnded();
     const session = this.sessionOf(id, subject, Number(expiresAt));
     const given = Buffer.from(signature, "hex");
-    if (!this.keys.accepted(covered(signed, session)).some((one) => timingSafeEqual(one, given))) return over();
+    if (!this.keys.accepted(textToSign(signed, session)).some((one) => timingSafeEqual(one, given)))
+      return sessionEnded();
     const fault = this.fault(session);
     if (fault !== undefined) return fault;
     const identity = this.identityOf(session, wanted);
-    return identity === undefined ? over() : { session, identity };
+    return identity === undefined ? sessionEnded() : { session, identity };
   }
 
   identityOf({ subject, expiresAtMs }: Pick<Session, "subject" | "expiresAtMs">, wanted: string): Identity | undefined {
@@ -129,7 +130,7 @@ export class Sessions {
   fault({ id, subject, mark, user, expiresAtMs }: Session): RpcError | undefined {
     const { ids, allUntilMs } = this.directory.signOutsOf(user);
     const isOver = expiresAtMs <= Math.max(allUntilMs, this.nowMs()) || ids.includes(id);
-    return isOver || mark !== this.markOf(subject) ? over() : undefined;
+    return isOver || mark !== this.markOf(subject) ? sessionEnded() : undefined;
   }
 
   /**
@@ -157,7 +158,7 @@ function subjectOfPerson(person: SsoUser): string {
 }
 
 /** Returns the text that a session's signature covers. */
-function covered(signed: string, { mark }: Session): string {
+function textToSign(signed: string, { mark }: Session): string {
   return `session ${signed} ${mark}`;
 }
 
@@ -170,6 +171,6 @@ function userOf(subject: string): string {
   return isKey ? subject : createHash("sha256").update(subject).digest("base64url");
 }
 
-function over(): RpcError {
+function sessionEnded(): RpcError {
   return unauthenticated("Your session has expired or was signed out. Sign in again.");
 }

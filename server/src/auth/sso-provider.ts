@@ -52,7 +52,7 @@ export class Provider {
    * `client` is the caller's network.
    */
   async begin(page: string, secret: Uint8Array, client: string): Promise<{ url: string; transaction: string }> {
-    const configuration = await this.ask(client, () => this.configuration());
+    const configuration = await this.callProvider(client, () => this.configuration());
     const verifier = oidc.randomPKCECodeVerifier();
     const transaction: Transaction = { state: oidc.randomState(), nonce: oidc.randomNonce(), verifier, page };
     const url = oidc.buildAuthorizationUrl(configuration, {
@@ -74,10 +74,10 @@ export class Provider {
   async finish(address: URL, transaction: string, secret: Uint8Array, client: string): Promise<VerifiedToken> {
     const begun = await this.open(transaction, secret);
     const expected = new URL(begun.page);
-    if (address.origin !== expected.origin || address.pathname !== expected.pathname) throw notBegunHere();
-    if (address.searchParams.get("state") !== begun.state) throw notBegunHere();
+    if (address.origin !== expected.origin || address.pathname !== expected.pathname) throw unknownSignIn();
+    if (address.searchParams.get("state") !== begun.state) throw unknownSignIn();
     const checks = { pkceCodeVerifier: begun.verifier, expectedState: begun.state, expectedNonce: begun.nonce };
-    return this.ask(client, async () => {
+    return this.callProvider(client, async () => {
       const configuration = await this.configuration();
       const tokens = await oidc.authorizationCodeGrant(configuration, address, { ...checks, idTokenExpected: true });
       // openid-client relies on the connection to the provider, so we verify the signature as for any other token.
@@ -86,13 +86,13 @@ export class Provider {
   }
 
   /** Runs a request to the provider within the limit on waiting sign-ins, and converts its errors. */
-  private async ask<T>(client: string, question: () => Promise<T>): Promise<T> {
+  private async callProvider<T>(client: string, request: () => Promise<T>): Promise<T> {
     if (!this.waiting.add([client], 1))
       throw rejected("OVERLOADED", "Too many sign-ins are waiting for the identity provider. Try again shortly.", {
         retryAfterMs: 1000,
       });
     try {
-      return await question();
+      return await request();
     } catch (cause) {
       return throwRefusal(cause);
     } finally {
@@ -105,7 +105,7 @@ export class Provider {
       const options = { currentDate: new Date(this.nowMs()), keyManagementAlgorithms: ["dir"] };
       return (await jwtDecrypt<Transaction>(transaction, secret, options)).payload;
     } catch {
-      throw notBegunHere();
+      throw unknownSignIn();
     }
   }
 
@@ -133,7 +133,7 @@ export class Provider {
   }
 }
 
-function notBegunHere(): RpcError {
+function unknownSignIn(): RpcError {
   return rejected(
     "UNAUTHENTICATED",
     "This sign-in has expired, was already completed, or was started in another browser. Sign in again.",

@@ -28,7 +28,7 @@ import { staticTokensOf, verifierOf } from "./tokens.js";
 type Kind = "producer" | "worker" | "either" | "admin";
 
 /** What a method requires of its caller. */
-interface Need {
+interface Requirement {
   kind: Kind;
   /** The scope that a worker's token must have. */
   scope?: string;
@@ -38,11 +38,11 @@ interface Need {
 
 const { method: task } = TaskService;
 const { method: operation } = OperationService;
-const claim: Need = { kind: "worker", scope: "codeq:claim", limit: "worker" };
-const result: Need = { kind: "worker", scope: "codeq:result" };
-const subscribe: Need = { kind: "worker", scope: "codeq:subscribe" };
+const claim: Requirement = { kind: "worker", scope: "codeq:claim", limit: "worker" };
+const result: Requirement = { kind: "worker", scope: "codeq:result" };
+const subscribe: Requirement = { kind: "worker", scope: "codeq:subscribe" };
 
-const needs = new Map<string, Need>([
+const needs = new Map<string, Requirement>([
   [methodPath(task.createTask), { kind: "producer", limit: "producer" }],
   [methodPath(task.createTasks), { kind: "producer", limit: "producer" }],
   [methodPath(task.claimTask), claim],
@@ -54,8 +54,8 @@ const needs = new Map<string, Need>([
   [methodPath(task.submitResults), result],
   [methodPath(task.getTask), { kind: "either" }],
   [methodPath(task.getTaskResult), { kind: "either" }],
-  ...SubscriptionService.methods.map((method): [string, Need] => [methodPath(method), subscribe]),
-  ...OperationService.methods.map((method): [string, Need] => [methodPath(method), { kind: "admin" }]),
+  ...SubscriptionService.methods.map((method): [string, Requirement] => [methodPath(method), subscribe]),
+  ...OperationService.methods.map((method): [string, Requirement] => [methodPath(method), { kind: "admin" }]),
   [methodPath(operation.cleanUpTasks), { kind: "admin", limit: "admin" }],
   [methodPath(operation.getRaftStatus), { kind: "either" }],
 ]);
@@ -128,7 +128,7 @@ export class CodeqAccess {
       if (need === undefined) return usual(header, path, peer, call);
       if (this.needsToken(header, path)) return this.admit(need, header, peer);
       const who = usual(header, path, peer, call);
-      return who instanceof Promise ? who.then(ofCorvo) : ofCorvo(who);
+      return who instanceof Promise ? who.then(asCodeqCaller) : asCodeqCaller(who);
     };
   }
 
@@ -151,7 +151,7 @@ export class CodeqAccess {
   }
 
   private async admit(
-    { kind, scope, limit }: Need,
+    { kind, scope, limit }: Requirement,
     header: (name: string) => string | undefined,
     peer: string,
   ): Promise<CodeqCaller | RpcError> {
@@ -172,7 +172,7 @@ export class CodeqAccess {
   }
 
   /** Authenticates the token that opens a stream, and returns the caller. Throws if the token is rejected. */
-  async ofStream(kind: "producer" | "worker", token: string, call: Call): Promise<CodeqCaller> {
+  async authenticateStream(kind: "producer" | "worker", token: string, call: Call): Promise<CodeqCaller> {
     try {
       if (!this.hasTokens(kind)) return await this.withKey(kind, token, call);
       this.rejectGuesses(token, (name) => call.header(name), call.peer);
@@ -209,15 +209,15 @@ export class CodeqAccess {
     const header = (name: string): string | undefined => (name === "x-api-key" ? key : call.header(name));
     const who = await this.guard.admit(header, call.peer, streamAccess[kind], call);
     if (who instanceof RpcError) throw who;
-    return ofCorvo(who) as CodeqCaller;
+    return asCodeqCaller(who) as CodeqCaller;
   }
 
-  private async callerOf(kind: Kind, token: string, saysAdmin: boolean, peer: string): Promise<CodeqCaller> {
-    const key = `${kind} ${saysAdmin} ${token}`;
+  private async callerOf(kind: Kind, token: string, hasAdminHeader: boolean, peer: string): Promise<CodeqCaller> {
+    const key = `${kind} ${hasAdminHeader} ${token}`;
     const known = this.known.get(key);
     if (known !== undefined && known.untilMs > this.nowMs()) return known.caller;
     const caller = await this.guard.providerWaits.during(peer, (mayWait) =>
-      this.verify(kind, { token, mayWait }, saysAdmin),
+      this.verify(kind, { token, mayWait }, hasAdminHeader),
     );
     if (this.known.size >= knownMax) this.known.clear();
     const { expiresAtMs } = caller.identity;
@@ -226,13 +226,13 @@ export class CodeqAccess {
     return caller;
   }
 
-  private async verify(kind: Kind, check: Check, saysAdmin: boolean): Promise<CodeqCaller> {
+  private async verify(kind: Kind, check: Check, hasAdminHeader: boolean): Promise<CodeqCaller> {
     switch (kind) {
       case "producer":
         return this.asProducer(await verified(this.producer, check));
       case "admin": {
         const found = await verified(this.producer, check);
-        if (!this.mayAdminister(found, saysAdmin)) throw rejected("UNAUTHENTICATED", "unauthorized. Admin only");
+        if (!this.mayAdminister(found, hasAdminHeader)) throw rejected("UNAUTHENTICATED", "unauthorized. Admin only");
         return this.asProducer(found, "operator");
       }
       case "worker":
@@ -264,11 +264,11 @@ export class CodeqAccess {
     }
   }
 
-  private mayAdminister({ scopes, claims }: VerifiedToken, saysAdmin: boolean): boolean {
+  private mayAdminister({ scopes, claims }: VerifiedToken, hasAdminHeader: boolean): boolean {
     const { role } = claims;
     const hasRole = typeof role === "string" && role !== "";
     if (scopes.includes("codeq:admin") || (hasRole && isAdministrator(role))) return true;
-    return this.settings.isDevelopment && !hasRole && saysAdmin;
+    return this.settings.isDevelopment && !hasRole && hasAdminHeader;
   }
 
   private asProducer(found: VerifiedToken, role = "worker"): CodeqCaller {
@@ -331,7 +331,7 @@ const callers = new WeakMap<Principal, CodeqCaller>();
  * Converts a Corvo principal to a codeQ caller, which may do what its role allows within its own namespace. Errors pass
  * through.
  */
-function ofCorvo(who: unknown): unknown {
+function asCodeqCaller(who: unknown): unknown {
   if (!(who instanceof Principal)) return who;
   const known = callers.get(who);
   if (known?.edition === who.identity.edition) return known;

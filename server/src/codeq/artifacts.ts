@@ -8,7 +8,7 @@ import { type Call, RpcError, rejected } from "@corvo/transport";
 import type { StoredArtifact } from "../features/artifacts/stored-outcome.js";
 import { type ArtifactSpace, folderOf } from "./artifact-space.js";
 import { codeqCaller } from "./caller.js";
-import { wrong } from "./create.js";
+import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 
 export interface ArtifactToStore {
@@ -19,7 +19,7 @@ export interface ArtifactToStore {
 }
 
 /** Where a caller's artifacts are stored. */
-interface Place {
+interface ArtifactStorage {
   space: ArtifactSpace;
   /** The namespace whose share of the disk the files count against. */
   namespace: string;
@@ -35,7 +35,7 @@ interface Place {
  */
 const localDirectories = ["", "/tmp/codeq-artifacts"];
 
-export function placeOf({ artifactSpace, membership, options }: CodeqDeps, call: Call): Place {
+export function artifactStorageOf({ artifactSpace, membership, options }: CodeqDeps, call: Call): ArtifactStorage {
   const isLocal = localDirectories.includes(options.codeq.localArtifactsDir);
   return { space: artifactSpace, namespace: codeqCaller(call).namespace, inCluster: membership !== undefined, isLocal };
 }
@@ -75,17 +75,17 @@ export interface StoredArtifacts {
 
 /** Stores all files of a result, or none. Calls for one task must not overlap. */
 export async function storeArtifacts(
-  place: Place,
+  storage: ArtifactStorage,
   taskId: string,
   given: readonly ArtifactToStore[],
 ): Promise<StoredArtifacts> {
-  const folder = folderOf(place.space.directory, taskId);
-  const { artifacts, files } = planned(place, folder, given);
+  const folder = folderOf(storage.space.directory, taskId);
+  const { artifacts, files } = planArtifacts(storage, folder, given);
   if (files.length === 0) return { artifacts, discard: async () => {} };
   const before = await sizesIn(folder);
   const after = new Map([...before, ...files.map(({ path, content }) => [path, content.length] as const)]);
   if ([...after.values()].reduce((sum, bytes) => sum + bytes, 0) > taskBytesMax)
-    throw wrong(`the task's artifacts are larger than the limit of ${taskBytesMax} bytes in total`);
+    throw invalidRequest(`the task's artifacts are larger than the limit of ${taskBytesMax} bytes in total`);
   const discard = async (): Promise<void> => {
     for (const path of (await sizesIn(folder)).keys())
       if (!before.has(path)) await rm(path, { recursive: true, force: true });
@@ -99,7 +99,7 @@ export async function storeArtifacts(
   };
   const replaces = files.some(({ path }) => before.has(path));
   try {
-    const release = await place.space.take({ taskId, namespace: place.namespace, bytes }, writeAll, replaces);
+    const release = await storage.space.take({ taskId, namespace: storage.namespace, bytes }, writeAll, replaces);
     return { artifacts, discard: () => discard().then(release) };
   } catch (cause) {
     await discard();
@@ -116,13 +116,13 @@ function partsOf(folder: string, path: string): number {
  * neither a URL nor content is left out. In a cluster, content is stored with the job as a `data:` URL, so that every
  * node has it. Content that does not fit there needs a directory that all nodes share.
  */
-function planned(
-  { inCluster, isLocal }: Place,
+function planArtifacts(
+  { inCluster, isLocal }: ArtifactStorage,
   folder: string,
   given: readonly ArtifactToStore[],
 ): { artifacts: StoredArtifact[]; files: ArtifactFile[] } {
   if (given.length > limits.artifactsMax)
-    throw wrong(`the result has ${given.length} artifacts, but the limit is ${limits.artifactsMax}`);
+    throw invalidRequest(`the result has ${given.length} artifacts, but the limit is ${limits.artifactsMax}`);
   const artifacts: StoredArtifact[] = [];
   const files: ArtifactFile[] = [];
   let room = inCluster ? withJobBytesMax : -1;
@@ -130,10 +130,10 @@ function planned(
     if (url !== "") artifacts.push({ name, url });
     if (url !== "" || contentBase64 === "") continue;
     if (name.length > nameLengthMax)
-      throw wrong(`an artifact's name is longer than the limit of ${nameLengthMax} characters`);
+      throw invalidRequest(`an artifact's name is longer than the limit of ${nameLengthMax} characters`);
     const path = resolve(folder, name);
     if (!path.startsWith(folder + sep) || partsOf(folder, path) > namePartsMax)
-      throw wrong(`artifact "${name}": invalid name; use a short relative path, such as reports/summary.pdf`);
+      throw invalidRequest(`artifact "${name}": invalid name; use a short relative path, such as reports/summary.pdf`);
     const content = decoded(name, contentBase64);
     const bytes = Math.ceil(content.length / 3) * 4;
     if (bytes <= room) {
@@ -142,10 +142,11 @@ function planned(
       continue;
     }
     if (inCluster && isLocal)
-      throw wrong(
+      throw invalidRequest(
         `artifact "${name}": too large for a cluster to store with the task; send a URL instead, or set localArtifactsDir to a directory that all nodes share`,
       );
-    if (files.some((file) => file.path === path)) throw wrong(`artifact "${name}": another artifact has the same name`);
+    if (files.some((file) => file.path === path))
+      throw invalidRequest(`artifact "${name}": another artifact has the same name`);
     files.push({ name, path, content });
     artifacts.push({ name, url: pathToFileURL(path).href });
   }
@@ -166,7 +167,7 @@ async function sizesIn(path: string, sizes = new Map<string, number>()): Promise
 function decoded(name: string, contentBase64: string): Buffer {
   // Line breaks are left in, because the decoder skips them faster than we could remove them.
   if (!/^[A-Za-z0-9+/\r\n]*(=[\r\n]*){0,2}$/.test(contentBase64))
-    throw wrong(`artifact "${name}": the content is not base64`);
+    throw invalidRequest(`artifact "${name}": the content is not base64`);
   return Buffer.from(contentBase64, "base64");
 }
 

@@ -5,7 +5,7 @@ import { formatJobId, systemClock } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { expect, test } from "vitest";
 import { ReadTurns } from "../rpc/read-turns.js";
-import { failRemaining } from "./batch.js";
+import { completeRemaining } from "./batch.js";
 import type { CodeqDeps } from "./deps.js";
 import { findLikelyLive } from "./find-task.js";
 
@@ -28,7 +28,7 @@ const deps = { readTurns } as CodeqDeps;
 
 test("only 64 items of a batch run at a time", async () => {
   const slow = new Slow();
-  const responses = await failRemaining(deps, {} as Call, [-1, ...Array(200).fill(undefined)], slow.run);
+  const responses = await completeRemaining(deps, {} as Call, [-1, ...Array(200).fill(undefined)], slow.run);
   expect(responses).toEqual([-1, ...Array.from({ length: 200 }, (_, i) => i + 1)]);
   expect(slow.most).toBe(64);
 });
@@ -36,7 +36,7 @@ test("only 64 items of a batch run at a time", async () => {
 test("no item of a batch starts after the end of its call", async () => {
   const slow = new Slow();
   const call = { aborted: false };
-  const responses = failRemaining(deps, call as Call, Array(10).fill(undefined), (at) => {
+  const responses = completeRemaining(deps, call as Call, Array(10).fill(undefined), (at) => {
     call.aborted = true;
     return slow.run(at);
   });

@@ -42,7 +42,7 @@ const runningMax = 64;
  * Fills in a batch's missing responses by calling `respond` for each, in order. Even a short item can copy a whole job,
  * so the items take turns with other clients' reads. Throws if the caller has disconnected.
  */
-export async function failRemaining<T>(
+export async function completeRemaining<T>(
   { readTurns }: CodeqDeps,
   call: Call,
   responses: (T | undefined)[],

@@ -106,7 +106,11 @@ test.each([1, 0])("a stream ends when too many claims wait already, with %i queu
   const enter = (): never => {
     throw rejected("TOO_MANY_STREAMS", "too many waiting fetches");
   };
-  const deps = { ...server.deps, codeq: { ofStream: async () => principal }, open: { waitingFetches: { enter } } };
+  const deps = {
+    ...server.deps,
+    codeq: { authenticateStream: async () => principal },
+    open: { waitingFetches: { enter } },
+  };
   const ends: (RpcError | undefined)[] = [];
   const out = { send() {}, end: (why?: RpcError) => void ends.push(why) };
   const stream = workerStream(deps as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
@@ -124,7 +128,7 @@ test.each([1, 0])("a stream ends when too many claims wait already, with %i queu
 
 test("each slot of a stream still waits for a task after ten idle minutes", async () => {
   const server = new Idle();
-  const deps = { ...server.deps, codeq: { ofStream: async () => principal } };
+  const deps = { ...server.deps, codeq: { authenticateStream: async () => principal } };
   const out = { send: vi.fn(), end: vi.fn() };
   const stream = workerStream(deps as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
@@ -138,7 +142,7 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
 });
 
 test("a stream tells the transport who it is, and has its client wait while much is worked on", async () => {
-  const deps = { ...new Idle().deps, codeq: { ofStream: async () => principal } };
+  const deps = { ...new Idle().deps, codeq: { authenticateStream: async () => principal } };
   const call = { onAbort() {}, peer: "", identified: vi.fn() };
   const stream = workerStream(deps as never)(call as unknown as Call, { send() {}, end() {} }, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
@@ -164,7 +168,7 @@ test("a Ready lets other work run when the server stops and fetches wait no more
   server.deps.replica.fetch = (_command, _queues, _ms, reply) => {
     if (++server.looks < 100) reply.none();
   };
-  const deps = { ...server.deps, codeq: { ofStream: async () => principal } };
+  const deps = { ...server.deps, codeq: { authenticateStream: async () => principal } };
   const out = { send() {}, end() {} };
   const stream = workerStream(deps as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
@@ -177,7 +181,7 @@ test("a Ready lets other work run when the server stops and fetches wait no more
 
 /** Opens streams for a worker that reads nothing after the response to its Hello, until `read` is called. */
 function deafWorker(server = new Idle()) {
-  const handler = workerStream({ ...server.deps, codeq: { ofStream: async () => principal } } as never);
+  const handler = workerStream({ ...server.deps, codeq: { authenticateStream: async () => principal } } as never);
   let read!: () => void;
   const unread = new Promise<void>((resolve) => {
     read = resolve;

@@ -16,7 +16,7 @@ import { readsOf } from "../rpc/context.js";
 import { encode } from "../util/messages.js";
 import { CallParts } from "./call-parts.js";
 import { codeqCaller } from "./caller.js";
-import { wrong } from "./create.js";
+import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { findBrief } from "./find-task.js";
 import { memoryOfFetch } from "./memory.js";
@@ -59,7 +59,7 @@ export class TaskClaims {
     const { namespace } = codeqCaller(call);
     this.count(namespace, 1);
     try {
-      return await this.any(call, options, namespace);
+      return await this.claimAnyCommand(call, options, namespace);
     } finally {
       this.count(namespace, -1);
     }
@@ -78,7 +78,7 @@ export class TaskClaims {
    * Claims tasks of any command. New queues can appear during the wait, so it repeats the fetch with a fresh list of
    * queues.
    */
-  private async any(call: Call, options: ClaimOptions, namespace: string): Promise<JobBrief[]> {
+  private async claimAnyCommand(call: Call, options: ClaimOptions, namespace: string): Promise<JobBrief[]> {
     const { readTurns, replica, clock } = this.deps;
     const untilMs = clock.monotonicMs() + options.waitMs;
     const attempts = new CallParts(call);
@@ -87,7 +87,7 @@ export class TaskClaims {
       await readTurns.next(call);
       // The caller may have lost access between two fetches, when nothing was watching it.
       this.deps.guard.checkAgain(call);
-      const queues = busiest(this.deps, call);
+      const queues = claimableQueues(this.deps, call);
       const leftMs = Math.max(0, untilMs - clock.monotonicMs());
       const others = this.waiting.get(namespace)! - 1;
       const usualMs = queues.length > 0 ? newQueuesMs : noQueuesMs;
@@ -133,7 +133,7 @@ function allowedCommands(call: Call, asked: readonly string[]): readonly string[
   const all = eventTypes.includes("*");
   // Blank commands count towards the limit too, because the list stays in memory while the claim waits.
   if (asked.length > limits.fetchQueuesMax)
-    throw wrong(`a claim can list at most ${limits.fetchQueuesMax} commands; split them over several claims`);
+    throw invalidRequest(`a claim can list at most ${limits.fetchQueuesMax} commands; split them over several claims`);
   const commands = asked.filter((command) => command.trim() !== "");
   if (commands.length === 0) return all ? undefined : eventTypes;
   if (!all && commands.some((command) => !eventTypes.includes(command)))
@@ -142,7 +142,7 @@ function allowedCommands(call: Call, asked: readonly string[]): readonly string[
 }
 
 /** Returns as many of the tenant's queues as one fetch can name. Queues with pending tasks come first. */
-function busiest(deps: CodeqDeps, call: Call): string[] {
+function claimableQueues(deps: CodeqDeps, call: Call): string[] {
   const most = limits.fetchQueuesMax;
   const full: string[] = [];
   const empty: string[] = [];
@@ -181,7 +181,7 @@ async function lease(
     const job = findBrief(deps, call, jobId);
     return job?.fence === Number(fence) ? [job] : [];
   });
-  const kept = call.aborted ? 0 : fitting(jobs, bytesMax);
+  const kept = call.aborted ? 0 : countFitting(jobs, bytesMax);
   if (kept < jobs.length) for (const job of jobs.splice(kept)) void release(deps, call, job.id, job.fence);
   for (const job of jobs) deps.codeqMetrics.taskClaimed(commandOf(job));
   return jobs;
@@ -193,7 +193,7 @@ export function taskBytes({ payload, tags, queue, workerId, callbackUrl }: JobBr
 }
 
 /** Returns how many of the jobs fit into `bytesMax`. The first job always counts as fitting. */
-function fitting(jobs: readonly JobBrief[], bytesMax: number): number {
+function countFitting(jobs: readonly JobBrief[], bytesMax: number): number {
   let bytes = 0;
   for (let i = 0; i < jobs.length; i++) {
     bytes += taskBytes(jobs[i]);

@@ -20,7 +20,7 @@ import { executeBatch } from "./batch.js";
 import type { CodeqDeps } from "./deps.js";
 import { findBrief, findLikelyLive } from "./find-task.js";
 import { shortCharsMax } from "./short-fields.js";
-import { commandTag, maxAttemptsTag, queueOf, traceStateTag, turned } from "./task.js";
+import { commandTag, convertPriority, maxAttemptsTag, queueOf, traceStateTag } from "./task.js";
 import { written } from "./written.js";
 
 /** A task to create, whether it came over REST, RPC or a stream. */
@@ -70,7 +70,9 @@ export class TaskCreator {
         throw rejected("UNAVAILABLE", "the task was deleted immediately after it was created");
       suffix = ` ${id}`;
     }
-    throw wrong(`more than ${deletedMax} tasks with this idempotency key were deleted within a day; use another key`);
+    throw invalidRequest(
+      `more than ${deletedMax} tasks with this idempotency key were deleted within a day; use another key`,
+    );
   }
 
   /** Adds a task and returns only the ID of its job. */
@@ -129,11 +131,12 @@ export class TaskCreator {
       return added.jobId;
     } catch (cause) {
       if (!(cause instanceof RpcError)) throw cause;
-      if (cause.more.field === "queue" && cause.code !== "resource_exhausted") throw wrong("invalid command");
-      if (cause.more.field === "callback_url") throw wrong(webhookError(cause));
+      if (cause.more.field === "queue" && cause.code !== "resource_exhausted") throw invalidRequest("invalid command");
+      if (cause.more.field === "callback_url") throw invalidRequest(webhookError(cause));
       if (cause.more.field === "delay_ms")
-        throw wrong(`invalid 'delaySeconds' (must be <= ${limits.delayMsMax / 1000})`);
-      if (cause.more.field === "payload_json" && cause.reason === "INVALID_JSON") throw wrong("invalid payload");
+        throw invalidRequest(`invalid 'delaySeconds' (must be <= ${limits.delayMsMax / 1000})`);
+      if (cause.more.field === "payload_json" && cause.reason === "INVALID_JSON")
+        throw invalidRequest("invalid payload");
       throw cause;
     }
   }
@@ -160,7 +163,7 @@ function byQueue(items: readonly Item[]): Item[][] {
 }
 
 /** Returns the error for an invalid request. */
-export function wrong(message: string): RpcError {
+export function invalidRequest(message: string): RpcError {
   return rejected("INVALID_VALUE", message);
 }
 
@@ -172,7 +175,7 @@ function isCommand(command: string): boolean {
 function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSettings, nowMs: number): EnqueueRequestInit {
   const { command, webhook, priority, maxAttempts, traceParent = "", traceState = "" } = task;
   const queue = queueOf(command);
-  if (!isCommand(command)) throw wrong("invalid command");
+  if (!isCommand(command)) throw invalidRequest("invalid command");
   let tags: Record<string, string> | undefined;
   // A task with a webhook always gets the command tag, which tells the callback that the job is a task.
   if (command !== queue || webhook !== "") (tags ??= {})[commandTag] = command;
@@ -185,7 +188,7 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
   return {
     queue,
     payloadJson: task.payload,
-    priority: priorityWord(turned(Math.min(9, Math.max(0, priority)))),
+    priority: priorityWord(convertPriority(Math.min(9, Math.max(0, priority)))),
     callbackUrl: webhook,
     maxRetries: countsTwice ? Math.ceil(most / 2) : most,
     idempotencyKey,

@@ -23,10 +23,10 @@ import { executeOwn } from "../rpc/commands.js";
 import { readsOf } from "../rpc/context.js";
 import { findJob } from "../rpc/find-job.js";
 import { encode } from "../util/messages.js";
-import { type ArtifactToStore, placeOf, storeArtifacts } from "./artifacts.js";
+import { type ArtifactToStore, artifactStorageOf, storeArtifacts } from "./artifacts.js";
 import { executeBatch } from "./batch.js";
 import { codeqCaller, type WorkerRights } from "./caller.js";
-import { wrong } from "./create.js";
+import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { findBrief, findLikelyLive, findTask } from "./find-task.js";
 import { jobIdOf, taskIdOf } from "./ids.js";
@@ -114,7 +114,11 @@ export class TaskHolder {
     // files.
     const store = async (): Promise<string> => {
       await this.held(call, id, "not-in-progress");
-      const { artifacts, discard } = await storeArtifacts(placeOf(this.deps, call), taskIdOf(job.id), ending.artifacts);
+      const { artifacts, discard } = await storeArtifacts(
+        artifactStorageOf(this.deps, call),
+        taskIdOf(job.id),
+        ending.artifacts,
+      );
       return this.end(call, job, ending, artifacts).catch(async (cause) => {
         if (changedNothing(cause)) await discard();
         throw cause;
@@ -200,12 +204,12 @@ export class TaskHolder {
     try {
       return await executeOwn(this.deps, call, verb, request);
     } catch (cause) {
-      throw inOwnWords(cause, late);
+      throw toCodeqError(cause, late);
     }
   }
 }
 
-function inOwnWords(cause: unknown, late: "not-owner" | "not-in-progress"): unknown {
+function toCodeqError(cause: unknown, late: "not-owner" | "not-in-progress"): unknown {
   if (!(cause instanceof RpcError)) return cause;
   if (cause.reason === "STALE_FENCE") return notOwner();
   if (cause.reason === "WRONG_STATE") return late === "not-owner" ? notOwner() : notInProgress();
@@ -234,9 +238,9 @@ function changedNothing(cause: unknown): boolean {
 }
 
 function checkEnding({ status, result, error }: TaskResult): void {
-  if (status !== "COMPLETED" && status !== "FAILED") throw wrong("invalid status");
-  if (status === "COMPLETED" && result === "") throw wrong("result required when status=COMPLETED");
-  if (status === "FAILED" && error.trim() === "") throw wrong("error required when status=FAILED");
+  if (status !== "COMPLETED" && status !== "FAILED") throw invalidRequest("invalid status");
+  if (status === "COMPLETED" && result === "") throw invalidRequest("result required when status=COMPLETED");
+  if (status === "FAILED" && error.trim() === "") throw invalidRequest("error required when status=FAILED");
 }
 
 /** Returns the delay in seconds after an attempt. The first attempt has the number 1. */

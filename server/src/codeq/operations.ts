@@ -18,10 +18,10 @@ import { encode, timestamp } from "../util/messages.js";
 import { wholeSeconds } from "../util/times.js";
 import { deleteArtifacts } from "./artifact-space.js";
 import { codeqCaller } from "./caller.js";
-import { parseTime, wrong } from "./create.js";
+import { invalidRequest, parseTime } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { taskIdOf } from "./ids.js";
-import { queueOf, taskMessage, turned } from "./task.js";
+import { convertPriority, queueOf, taskMessage } from "./task.js";
 import { topicMethods } from "./topics.js";
 
 const pageMax = 1000;
@@ -32,7 +32,7 @@ const allStates = [...endedStates, "pending", "scheduled", "retrying", "active",
 
 /** Returns the administrative methods. They act only within the caller's tenant. */
 export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationService> => {
-  const jobs = new JobsOf(deps);
+  const jobs = new TenantJobs(deps);
   return {
     ...topicMethods(deps),
     listQueues(_request, context) {
@@ -43,7 +43,9 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       for (const queue of reads.eachQueue()) {
         const prefix = `codeq:q:${queue.name}${tenant === "" ? "" : `:${tenant}`}`;
         const places = Object.entries(countsOf(queue)).filter(([place]) => place !== "ready");
-        const ready = (reads.pendingByPriority(queue.name) ?? []).map((n, i) => [`pending:${turned(i)}`, n] as const);
+        const ready = (reads.pendingByPriority(queue.name) ?? []).map(
+          (n, i) => [`pending:${convertPriority(i)}`, n] as const,
+        );
         for (const [place, count] of [...ready, ...places]) {
           const short = place === "inProgress" ? "inprog" : place;
           if (count > 0) queues[`${prefix}:${short}`] = BigInt(count);
@@ -52,7 +54,7 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       return { queues };
     },
     getQueue({ command }, context) {
-      if (command.trim() === "") throw wrong("command is required");
+      if (command.trim() === "") throw invalidRequest("command is required");
       const queues = [...readsOf(deps, callOf(context)).eachQueue()];
       const wanted = queueOf(command);
       const found = queues.find(({ name }) => name === wanted);
@@ -132,11 +134,12 @@ const cleanupOptionsCharsMax = 64 * 1024;
 
 /** Parses the options of a cleanup. JSON that is not an object counts as `{}`. */
 function cleanupOptions(json: string): CleanupOptions {
-  if (json.length > cleanupOptionsCharsMax || jsonExcess(Buffer.from(json))) throw wrong("invalid body: too large");
+  if (json.length > cleanupOptionsCharsMax || jsonExcess(Buffer.from(json)))
+    throw invalidRequest("invalid body: too large");
   const given = Object(JSON.parse(json === "" ? "{}" : json)) as Record<string, unknown>;
   const { limit, before, includeActive } = given;
   if (before !== undefined && before !== "" && (typeof before !== "string" || parseTime(before) === undefined))
-    throw wrong("invalid 'before' (use RFC3339)");
+    throw invalidRequest("invalid 'before' (use RFC3339)");
   return {
     limit: Number.isInteger(limit) ? Math.max(-1, Math.min(limit as number, 2 ** 31 - 1)) : 0,
     before: typeof before === "string" && before !== "" ? before : undefined,
@@ -148,7 +151,7 @@ function cleanupOptions(json: string): CleanupOptions {
 const pageCharsMax = 4 * 1024 * 1024;
 
 /** Finds the caller's jobs in the search index, and changes them with one command each. */
-class JobsOf {
+class TenantJobs {
   private readonly search;
 
   constructor(private readonly deps: CodeqDeps) {

@@ -1,6 +1,6 @@
 // Limits how much text the task results in one request may contain.
 
-import { wrong } from "./create.js";
+import { invalidRequest } from "./create.js";
 
 /** The parts of a task's result that count towards the limit, whichever protocol it came from. */
 interface Reported {
@@ -33,7 +33,7 @@ export function checkOutcomes(all: readonly Reported[]): void {
     }
   }
   if (left < 0)
-    throw wrong(
+    throw invalidRequest(
       `the errors and artifacts in this batch are longer than ${outcomesCharsMax} characters in total; send fewer results at a time`,
     );
 }

@@ -14,7 +14,7 @@ import { hostCheck } from "../features/webhooks/addresses.js";
 import { callOf } from "../util/call-context.js";
 import { wholeSeconds } from "../util/times.js";
 import { codeqCaller } from "./caller.js";
-import { wrong } from "./create.js";
+import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { queueOf } from "./task.js";
 
@@ -23,15 +23,15 @@ const intervalSecondsMax = 86_400;
 export const subscriptionService = (deps: CodeqDeps): ServiceImpl<typeof SubscriptionService> => ({
   async subscribe({ callbackUrl, eventTypes, deliveryMode, groupId, minIntervalSeconds, ttlSeconds }, context) {
     const call = callOf(context);
-    if (callbackUrl === "") throw wrong("invalid body");
+    if (callbackUrl === "") throw invalidRequest("invalid body");
     const url = callbackUrl.length > limits.webhookUrlBytesMax ? undefined : parseHttpUrl(callbackUrl);
-    if (url === undefined) throw wrong("invalid callback url");
+    if (url === undefined) throw invalidRequest("invalid callback url");
     const blocked = hostCheck(deps.options)?.(url.hostname);
-    if (blocked !== undefined) throw wrong(`invalid callback url: ${blocked}`);
+    if (blocked !== undefined) throw invalidRequest(`invalid callback url: ${blocked}`);
     const mode = deliveryMode === "" ? "fanout" : deliveryMode;
-    if (mode !== "fanout" && mode !== "group" && mode !== "hash") throw wrong("invalid deliveryMode");
-    if (mode === "group" && groupId === "") throw wrong("groupId is required");
-    if (isLong(groupId)) throw wrong(`groupId is longer than ${limits.queueNameBytesMax} bytes`);
+    if (mode !== "fanout" && mode !== "group" && mode !== "hash") throw invalidRequest("invalid deliveryMode");
+    if (mode === "group" && groupId === "") throw invalidRequest("groupId is required");
+    if (isLong(groupId)) throw invalidRequest(`groupId is longer than ${limits.queueNameBytesMax} bytes`);
     const commands = commandsFor(call, eventTypes);
     const spec: SubscriptionSpec = {
       api: "codeq",
@@ -64,11 +64,11 @@ function commandsFor(call: Call, asked: readonly string[]): string[] {
   const { eventTypes } = codeqCaller(call).rights;
   const all = eventTypes.includes("*");
   if (asked.length > limits.fetchQueuesMax)
-    throw wrong(
+    throw invalidRequest(
       `a subscription can list at most ${limits.fetchQueuesMax} eventTypes; split them over several subscriptions`,
     );
   const wanted = asked.filter((one) => one.trim() !== "");
-  if (wanted.some(isLong)) throw wrong(`an event type is longer than ${limits.queueNameBytesMax} bytes`);
+  if (wanted.some(isLong)) throw invalidRequest(`an event type is longer than ${limits.queueNameBytesMax} bytes`);
   if (!all && wanted.some((one) => !eventTypes.includes(one))) throw rejected("FORBIDDEN", "event type not allowed");
   const commands = wanted.length > 0 ? wanted : all ? [] : [...eventTypes];
   // The default tenant's queues have no prefix, so a command such as `acme::mail` would name a queue of the tenant

@@ -62,7 +62,7 @@ export function attemptsOf(
   return { attempts: attempt + Math.min(attempt, failuresTotal), maxAttempts };
 }
 
-function placeOf(state: number): { status: string; lastKnownLocation: string } {
+function statusOf(state: number): { status: string; lastKnownLocation: string } {
   switch (state) {
     case JobState.pending:
     case JobState.held:
@@ -91,11 +91,11 @@ function errorOf(record: JobRecord, outcome?: Outcome): string {
 }
 
 /** Converts a priority in either direction. codeQ's highest priority is 9, and Corvo's is 0. */
-export const turned = (priority: number): number => 9 - priority;
+export const convertPriority = (priority: number): number => 9 - priority;
 
 /** Describes a job as a task of codeQ's REST API. `tenant` is empty for the default tenant. */
 export function taskMessage(record: JobBrief | JobRecord, tenant: string) {
-  const { status, lastKnownLocation } = placeOf(record.state);
+  const { status, lastKnownLocation } = statusOf(record.state);
   const tags = tagsOf(record);
   const traceState = tags[traceStateTag];
   const { attempts, maxAttempts } = attemptsOf(record, tags);
@@ -105,7 +105,7 @@ export function taskMessage(record: JobBrief | JobRecord, tenant: string) {
     id: taskIdOf(record.id),
     command: commandOf(record, tags),
     payload: decoder.decode(record.payload),
-    priority: turned(record.priority),
+    priority: convertPriority(record.priority),
     webhook: record.callbackUrl,
     traceParent: record.traceparent,
     traceState: traceState ?? "",

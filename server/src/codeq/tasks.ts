@@ -8,7 +8,7 @@ import { isEnded } from "../features/artifacts/stored-outcome.js";
 import { decode, encode } from "../util/messages.js";
 import { codeqCaller } from "./caller.js";
 import { TaskClaims } from "./claim.js";
-import { type NewTask, parseTime, TaskCreator, wrong } from "./create.js";
+import { invalidRequest, type NewTask, parseTime, TaskCreator } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { TaskHolder } from "./end.js";
 import { findTask } from "./find-task.js";
@@ -37,17 +37,17 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
     return job;
   };
   return [
-    direct(method.createTask, async (request, call) => {
-      if (request.payloadJson.length === 0 || request.command === "") throw wrong("invalid body");
-      return { task: shown(call, await creator.create(call, newTask(call, request, request.payloadJson))) };
+    hotRoute(method.createTask, async (request, call) => {
+      if (request.payloadJson.length === 0 || request.command === "") throw invalidRequest("invalid body");
+      return { task: taskOf(call, await creator.create(call, newTask(call, request, request.payloadJson))) };
     }),
-    direct(method.createTasks, async ({ tasks }, call) => {
+    hotRoute(method.createTasks, async ({ tasks }, call) => {
       checkBatch(tasks.length);
       // A task that fails gets an error in its own result, and does not affect the others.
       const results = tasks.map(async (request) => {
         try {
           return {
-            task: shown(call, await creator.create(call, newTask(call, request, request.payloadJson || "null"))),
+            task: taskOf(call, await creator.create(call, newTask(call, request, request.payloadJson || "null"))),
           };
         } catch (cause) {
           return { error: messageOf(cause) };
@@ -55,36 +55,36 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
       });
       return { results: await Promise.all(results) };
     }),
-    direct(method.claimTask, async ({ commands, leaseSeconds, waitSeconds }, call) => {
+    hotRoute(method.claimTask, async ({ commands, leaseSeconds, waitSeconds }, call) => {
       const waitMs = Math.min(Math.max(0, Math.min(waitSeconds, claimWaitMax)) * 1000, claimWaitMsMax);
       const jobs = await claims.claim(call, { commands, leaseSeconds, count: 1, waitMs });
-      return jobs.length === 0 ? {} : { found: true, task: shown(call, jobs[0]) };
+      return jobs.length === 0 ? {} : { found: true, task: taskOf(call, jobs[0]) };
     }),
-    direct(method.claimTasks, async ({ count, commands, leaseSeconds }, call) => {
-      if (count < 1) throw wrong("invalid body");
-      if (count > claimMax) throw wrong(`count exceeds maximum of ${claimMax}`);
+    hotRoute(method.claimTasks, async ({ count, commands, leaseSeconds }, call) => {
+      if (count < 1) throw invalidRequest("invalid body");
+      if (count > claimMax) throw invalidRequest(`count exceeds maximum of ${claimMax}`);
       const jobs = await claims.claim(call, { commands, leaseSeconds, count, waitMs: 0 });
-      const tasks = jobs.map((job) => shown(call, job));
+      const tasks = jobs.map((job) => taskOf(call, job));
       return { found: tasks.length > 0, tasks };
     }),
-    direct(method.heartbeatTask, async ({ id, extendSeconds }, call) => {
+    hotRoute(method.heartbeatTask, async ({ id, extendSeconds }, call) => {
       await holder.heartbeat(call, id, extendSeconds);
       return { ok: true };
     }),
-    direct(method.abandonTask, async ({ id }, call) => {
+    hotRoute(method.abandonTask, async ({ id }, call) => {
       await holder.abandon(call, id);
       return { status: "requeued" };
     }),
-    direct(method.nackTask, async ({ id, delaySeconds, reason }, call) => {
+    hotRoute(method.nackTask, async ({ id, delaySeconds, reason }, call) => {
       const applied = await holder.nack(call, id, delaySeconds, reason);
       return applied === undefined ? { status: "dlq" } : { status: "requeued", delaySeconds: applied };
     }),
-    direct(method.submitResult, async (request, call) => {
+    hotRoute(method.submitResult, async (request, call) => {
       checkOutcomes([request]);
       const { id, resultJson: result, status, error, artifacts } = request;
       return { result: await holder.submit(call, id, { status, error, artifacts, result }).catch(taskNotFound) };
     }),
-    direct(method.submitResults, async ({ results }, call) => {
+    hotRoute(method.submitResults, async ({ results }, call) => {
       checkBatch(results.length);
       checkOutcomes(results);
       const submitted = results.map(async (one) => {
@@ -98,10 +98,10 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
       });
       return { results: await Promise.all(submitted) };
     }),
-    direct(method.getTask, async ({ id }, call) => ({
-      task: shown(call, await one(call, id, "not found")),
+    hotRoute(method.getTask, async ({ id }, call) => ({
+      task: taskOf(call, await one(call, id, "not found")),
     })),
-    direct(method.getTaskResult, async ({ id, waitSeconds }, call) => {
+    hotRoute(method.getTaskResult, async ({ id, waitSeconds }, call) => {
       const seconds = /^\d{1,9}$/.test(waitSeconds) ? Math.min(Number(waitSeconds), resultWaitMax) : 0;
       // Only the job's ID is kept during the wait, so that its payload does not stay in memory.
       const found = await one(call, id, "task not found").then((job) =>
@@ -110,27 +110,27 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
       if (typeof found === "string") await ends.wait(call, found, seconds * 1000);
       const job = typeof found === "string" ? await one(call, id, "task not found") : found;
       if (!isEnded(job.state)) throw rejected("NOT_FOUND", "result not found");
-      return { task: shown(call, job), result: resultOf(job) };
+      return { task: taskOf(call, job), result: resultOf(job) };
     }),
   ];
 }
 
-function shown(call: Call, job: JobBrief | JobRecord): ReturnType<typeof taskMessage> {
+function taskOf(call: Call, job: JobBrief | JobRecord): ReturnType<typeof taskMessage> {
   return taskMessage(job, codeqCaller(call).tenant);
 }
 
 function newTask(call: Call, request: CreateTaskRequest, payload: string): NewTask {
   const { command, priority, webhook, maxAttempts, idempotencyKey, runAt, delaySeconds } = request;
   const at = runAt === "" ? undefined : parseTime(runAt);
-  if (runAt !== "" && at === undefined) throw wrong("invalid 'runAt' (use RFC3339)");
-  if (delaySeconds < 0) throw wrong("invalid 'delaySeconds' (must be >= 0)");
+  if (runAt !== "" && at === undefined) throw invalidRequest("invalid 'runAt' (use RFC3339)");
+  if (delaySeconds < 0) throw invalidRequest("invalid 'delaySeconds' (must be >= 0)");
   const traceState = call.header("tracestate") ?? "";
   return { command, payload, priority, webhook, maxAttempts, idempotencyKey, runAt: at, delaySeconds, traceState };
 }
 
 function checkBatch(items: number): void {
-  if (items === 0) throw wrong("invalid body");
-  if (items > batchMax) throw wrong(`batch size exceeds maximum of ${batchMax}`);
+  if (items === 0) throw invalidRequest("invalid body");
+  if (items > batchMax) throw invalidRequest(`batch size exceeds maximum of ${batchMax}`);
 }
 
 /** Rewords the error for a missing task, because codeQ uses a different message when a result is submitted. */
@@ -150,7 +150,7 @@ function messageOf(cause: unknown): string {
 /**
  * Returns a route that calls `run` directly, without Connect's interceptors, because these methods run for every task.
  */
-function direct<M extends DescMethodUnary>(
+function hotRoute<M extends DescMethodUnary>(
   method: M,
   run: (request: MessageShape<M["input"]>, call: Call) => Promise<MessageInitShape<M["output"]>>,
 ): Route {

@@ -10,7 +10,7 @@ import { readsOf } from "../rpc/context.js";
 import { putDocument } from "../rpc/put-document.js";
 import { callOf } from "../util/call-context.js";
 import { codeqCaller } from "./caller.js";
-import { wrong } from "./create.js";
+import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 
 type Topics = Pick<ServiceImpl<typeof OperationService>, "getTopic" | "putTopic" | "deleteTopic">;
@@ -40,7 +40,7 @@ export const topicMethods = (deps: CodeqDeps): Topics => {
       return { created: before === undefined, topic: topicOf(call, topicName, find(call, topicName)!) };
     },
     async deleteTopic({ topicName, deletionPolicy }, context) {
-      if (deletionPolicy !== "Delete") throw wrong("deletionPolicy=Delete is required");
+      if (deletionPolicy !== "Delete") throw invalidRequest("deletionPolicy=Delete is required");
       checkName(topicName);
       await putDocument(deps, callOf(context), { name: documentName(topicName), text: "" });
       return {};
@@ -78,7 +78,7 @@ const fields = ["priorityTiers", "maxAttempts", "deadLetterTopicRef", "retention
 function policyOf(topic: string, json: string): Record<string, unknown> {
   const given = parse(json);
   const unknown = Object.keys(given).find((name) => !fields.includes(name));
-  if (unknown !== undefined) throw wrong(`invalid request body: unknown field "${unknown}"`);
+  if (unknown !== undefined) throw invalidRequest(`invalid request body: unknown field "${unknown}"`);
   const { priorityTiers, maxAttempts, deadLetterTopicRef, retentionSeconds = 0, maxConsumers = 0 } = given;
   const within = (value: unknown, min: number, max: number): boolean =>
     Number.isInteger(value) && (value as number) >= min && (value as number) <= max;
@@ -105,10 +105,10 @@ function policyOf(topic: string, json: string): Record<string, unknown> {
 
 function parse(json: string): Record<string, unknown> {
   if (Buffer.byteLength(json) > bodyBytesMax || jsonExcess(Buffer.from(json)))
-    throw wrong("invalid request body: too large");
+    throw invalidRequest("invalid request body: too large");
   // A body that is not JSON arrives here as a JSON string, so parsing cannot fail.
   const value: unknown = JSON.parse(json === "" ? "{}" : json);
   if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw wrong("invalid request body: must be one JSON object");
+    throw invalidRequest("invalid request body: must be one JSON object");
   return value as Record<string, unknown>;
 }

@@ -8,10 +8,10 @@ import { latestLocalMs, momentOf, offsetMs } from "./local-time.js";
 import { isTimezone, splitTimezone, toCronerSyntax } from "./syntax.js";
 
 /** The maximum number of cached expressions. The least recently used one is evicted first. */
-const keptMax = 4096;
+const cacheSizeMax = 4096;
 
 /** A parsed expression in the cache. */
-interface Known {
+interface CacheEntry {
   runs: Runs;
   /**
    * The last result is cached: `nextMs` is the first run after `fromMs`. It is 0 if there is none, and -1 if nothing is
@@ -29,13 +29,13 @@ interface Runs {
   back(fromMs: number): Generator<number>;
 }
 
-const known = new Map<string, Known>();
+const cache = new Map<string, CacheEntry>();
 
 /**
  * The options for croner. They allow no field for years, because a search through thousands of years would take
  * seconds.
  */
-const form = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as const;
+const cronerOptions = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as const;
 
 const never: Runs = { after: () => undefined, *back() {} };
 
@@ -43,26 +43,26 @@ const never: Runs = { after: () => undefined, *back() {} };
  * Reports whether any date matches an expression. It searches only 28 years, after which the weekdays repeat. croner
  * would search 400, which takes a fifth of a second for an expression like `0 0 5W * +6`.
  */
-function comes(expression: string): boolean {
+function matchesAnyDate(expression: string): boolean {
   if (expression.trim().startsWith("@")) return true;
   const inYears = `${expression} 2001-2028`;
   return new Cron(inYears, { mode: "7-part", timezone: "UTC", paused: true }).nextRun(new Date("2000-12-31")) !== null;
 }
 
-function parsed(written: string, timezone: string): Known {
+function parsed(written: string, timezone: string): CacheEntry {
   const key = `${timezone} ${written}`;
-  const found = known.get(key);
+  const found = cache.get(key);
   if (found) {
-    known.delete(key);
-    known.set(key, found);
+    cache.delete(key);
+    cache.set(key, found);
     return found;
   }
   const { expression, zone } = splitTimezone(written);
   const made = { runs: runsOf(toCronerSyntax(expression), zone || timezone || "UTC"), fromMs: 0, nextMs: -1 };
   // This throws if the time zone does not exist.
   made.runs.after(0);
-  known.set(key, made);
-  if (known.size > keptMax) for (const oldest of known.keys()) if (known.delete(oldest)) break;
+  cache.set(key, made);
+  if (cache.size > cacheSizeMax) for (const oldest of cache.keys()) if (cache.delete(oldest)) break;
   return made;
 }
 
@@ -73,8 +73,8 @@ function parsed(written: string, timezone: string): Known {
  */
 function runsOf(expression: string, zone: string): Runs {
   // This throws if the syntax is invalid.
-  const isHourly = new CronPattern(expression, zone, form).hour.every(Boolean);
-  if (!comes(expression)) return never;
+  const isHourly = new CronPattern(expression, zone, cronerOptions).hour.every(Boolean);
+  if (!matchesAnyDate(expression)) return never;
   const [seconds, minutes = "", hours, ...days] = expression.split(" ");
   if (isHourly)
     return intervalRuns(hours === undefined ? expression : [seconds, minutes, "*", ...days].join(" "), zone);
@@ -86,7 +86,7 @@ function runsOf(expression: string, zone: string): Runs {
  * forward, a skipped time runs at the end of the gap.
  */
 function fixedRuns(expression: string, zone: string): Runs {
-  const local = new Cron(expression, { ...form, timezone: "UTC", paused: true });
+  const local = new Cron(expression, { ...cronerOptions, timezone: "UTC", paused: true });
   return {
     after(atMs) {
       for (let time = local.nextRun(new Date(atMs + offsetMs(zone, atMs))); time !== null; time = local.nextRun(time)) {
@@ -107,7 +107,7 @@ function fixedRuns(expression: string, zone: string): Runs {
 
 /** Returns the runs of an interval, which runs whenever the zone's clocks show a matching time. */
 function intervalRuns(expression: string, zone: string): Runs {
-  const cron = new Cron(expression, { ...form, timezone: zone, paused: true });
+  const cron = new Cron(expression, { ...cronerOptions, timezone: zone, paused: true });
   return {
     after: (atMs) => cron.nextRun(new Date(atMs))?.getTime(),
     back: (fromMs) => backwards(cron, fromMs),

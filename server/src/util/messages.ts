@@ -17,7 +17,7 @@ import { malformedText, messageParts, partsRefusal, type Refusal } from "@corvo/
 import { RpcError, rejected } from "@corvo/transport";
 
 /** Unknown fields are dropped. Keeping one of 2 bytes takes 300 bytes, so a body of 16 MiB could use up all memory. */
-const known = { readUnknownFields: false };
+const withoutUnknownFields = { readUnknownFields: false };
 
 /**
  * Decodes a request without its unknown fields. Throws an RpcError if the bytes are invalid, or if the message has more
@@ -26,7 +26,7 @@ const known = { readUnknownFields: false };
 export function decode<M extends DescMessage>(schema: M, bytes: Uint8Array): MessageShape<M> {
   checkParts(schema, bytes);
   try {
-    return fromBinary(schema, bytes, known);
+    return fromBinary(schema, bytes, withoutUnknownFields);
   } catch {
     throw malformed(schema);
   }
@@ -41,7 +41,7 @@ export function* decodeSteps<M extends DescMessage>(schema: M, bytes: Uint8Array
   for (const part of messageParts(bytes, partBytesMax)) {
     checkParts(schema, part);
     try {
-      mergeFromBinary(schema, message, part, known);
+      mergeFromBinary(schema, message, part, withoutUnknownFields);
     } catch {
       throw malformed(schema);
     }

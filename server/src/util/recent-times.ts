@@ -5,7 +5,7 @@ const step = 1.1;
 const shortestMs = 0.01;
 // This many buckets cover durations of up to about 40 s.
 const buckets = 160;
-const halfMs = 30_000;
+const windowMs = 30_000;
 
 /**
  * Counts durations in two windows of 30 s, the current one and the previous one. Adding a duration costs one logarithm.
@@ -17,7 +17,7 @@ export class RecentTimes {
 
   /** Records a duration. `nowMs` is the monotonic time. */
   add(ms: number, nowMs: number): void {
-    this.turn(nowMs);
+    this.rotate(nowMs);
     const place = Math.ceil(Math.log(Math.max(ms, shortestMs) / shortestMs) / Math.log(step));
     this.counts[Math.min(place, buckets - 1)]++;
   }
@@ -33,7 +33,7 @@ export class RecentTimes {
   }
 
   private quantile(share: number, countMin: number, nowMs: number): number {
-    this.turn(nowMs);
+    this.rotate(nowMs);
     const total = this.counts.reduce((sum, count, i) => sum + count + this.before[i], 0);
     let left = Math.ceil(total * share);
     if (total < countMin) return 0;
@@ -45,12 +45,12 @@ export class RecentTimes {
   }
 
   /** Starts a new window if the current one is over, and forgets the durations that are too old. */
-  private turn(nowMs: number): void {
+  private rotate(nowMs: number): void {
     const passedMs = nowMs - this.startMs;
-    if (passedMs < halfMs) return;
+    if (passedMs < windowMs) return;
     [this.counts, this.before] = [this.before, this.counts];
     this.counts.fill(0);
-    if (passedMs >= 2 * halfMs) this.before.fill(0);
+    if (passedMs >= 2 * windowMs) this.before.fill(0);
     this.startMs = nowMs;
   }
 }

@@ -5,10 +5,11 @@ import type { Log } from "./log.js";
  * Matches the error codes that only connections produce: those of Node's HTTP and stream modules, the HTTP parser and
  * the network. Storage, Raft and the engine do not use them.
  */
-const ofConnections = /^(ERR_HTTP|ERR_STREAM_|ERR_SOCKET_|HPE_|ECONNRESET$|ECONNABORTED$|EPIPE$|ETIMEDOUT$|ENOTCONN$)/;
+const connectionErrorCodes =
+  /^(ERR_HTTP|ERR_STREAM_|ERR_SOCKET_|HPE_|ECONNRESET$|ECONNABORTED$|EPIPE$|ETIMEDOUT$|ENOTCONN$)/;
 
 export function isConnectionError(cause: unknown): boolean {
-  return ofConnections.test(String((cause as { code?: unknown } | undefined)?.code));
+  return connectionErrorCodes.test(String((cause as { code?: unknown } | undefined)?.code));
 }
 
 /** The rejection of a promise that was passed to `detach`. */

@@ -24,7 +24,7 @@ import {
   restExtensions,
   serverTiming,
 } from "@corvo/transport";
-import { type Principal, principalOf, withAccessOfNow } from "../../auth/principal.js";
+import { type Principal, principalOf, withFrozenAccess } from "../../auth/principal.js";
 import { backupArchive } from "../../backup/backup.js";
 import { completeBackup } from "../../backup/complete-backup.js";
 import type { BackupDeps } from "../../backup/deps.js";
@@ -53,7 +53,7 @@ export interface AdminHttp extends BackupDeps {
 }
 
 /** The state of one request to an administrative route. */
-interface Request {
+interface AdminRequest {
   req: NodeRequest;
   res: NodeResponse;
   query: URLSearchParams;
@@ -75,13 +75,13 @@ interface Request {
 }
 
 /** An administrative route: its HTTP method, the permission that it needs, and its handler. */
-interface Place {
+interface AdminRoute {
   verb: "GET" | "POST";
   /** Returns the name of the `AdminService` method whose access rule applies to the request. */
   method(query: URLSearchParams): string;
   /** The REST error code for errors that have no code of their own. */
   code: string;
-  serve(context: AdminHttp, call: Request, caller: Call): Promise<void>;
+  serve(context: AdminHttp, call: AdminRequest, caller: Call): Promise<void>;
 }
 
 /** A client that reads nothing for this long is disconnected, because a running backup keeps old files on disk. */
@@ -92,11 +92,11 @@ const pieceBytesMax = 64 * 1024;
 /** Creates a route that records a profile during the request and streams it to the caller. */
 function profile(
   make: (
-    call: Request,
+    call: AdminRequest,
     seconds: number,
     gone: (run: () => void) => void,
   ) => [type: string, name: string, pieces: AsyncGenerator<Uint8Array>],
-): Place {
+): AdminRoute {
   return {
     verb: "GET",
     method: () => "CaptureProfile",
@@ -117,7 +117,7 @@ const chromeProfile = profile((call, seconds, gone) => {
 /**
  * Creates a pprof route whose data needs no recording. It sends text with `?debug=1` or `2`, and otherwise a profile.
  */
-const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): Place => ({
+const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): AdminRoute => ({
   verb: "GET",
   method: () => "CaptureProfile",
   code: "PROFILE_ERROR",
@@ -129,7 +129,7 @@ const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): Place
       profile === undefined
         ? ["text/plain; charset=utf-8"]
         : ["application/octet-stream", "Content-Disposition", `attachment; filename="${name}.prof"`];
-    head(call, 200, ["Content-Type", ...type, "Content-Length", String(body.length)]).end(body);
+    sendHeaders(call, 200, ["Content-Type", ...type, "Content-Length", String(body.length)]).end(body);
   },
 });
 
@@ -141,7 +141,7 @@ block               event loop delays
 mutex               garbage collection pauses
 `;
 
-const places: Record<string, Place> = {
+const routes: Record<string, AdminRoute> = {
   "/api/v1/admin/backup": {
     verb: "GET",
     method: (query) => (query.get("format") === "archive" ? "Backup" : "ExportJobs"),
@@ -191,9 +191,9 @@ export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeRespo
     const url = req.url ?? "/";
     const mark = url.indexOf("?");
     const path = mark < 0 ? url : url.slice(0, mark);
-    const place = Object.hasOwn(places, path) ? places[path] : undefined;
-    if (place === undefined || req.method === "OPTIONS") return false;
-    const call: Request = {
+    const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
+    if (route === undefined || req.method === "OPTIONS") return false;
+    const call: AdminRequest = {
       req,
       res,
       query: new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1)),
@@ -203,29 +203,30 @@ export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeRespo
       lostAccess: () => call.who && context.guard.denial(call.who, call.access),
     };
     res.once("close", () =>
-      context.ended(place.verb, path, res.statusCode, context.clock.monotonicMs() - call.startMs),
+      context.ended(route.verb, path, res.statusCode, context.clock.monotonicMs() - call.startMs),
     );
     res.once("close", () => call.over.abort());
-    if (req.method !== place.verb) head(call, 405, ["Allow", `${place.verb}, OPTIONS`, "Content-Length", "0"]).end();
-    else serve(context, place, call).catch((cause: unknown) => refuse(context, place, call, cause));
+    if (req.method !== route.verb)
+      sendHeaders(call, 405, ["Allow", `${route.verb}, OPTIONS`, "Content-Length", "0"]).end();
+    else serve(context, route, call).catch((cause: unknown) => sendError(context, route, call, cause));
     return true;
   };
 }
 
-async function serve(context: AdminHttp, place: Place, call: Request): Promise<void> {
-  const who = await allow(context, call, place.verb, place.method(call.query));
+async function serve(context: AdminHttp, route: AdminRoute, call: AdminRequest): Promise<void> {
+  const who = await authorize(context, call, route.verb, route.method(call.query));
   call.who = principalOf(who);
   watch(context, call, who.method);
   // The audit record keeps the caller's current role, because that role decides who may read the record.
-  const recorded = withAccessOfNow(who);
+  const recorded = withFrozenAccess(who);
   const audit = (status: number): void => {
     // A full restore gets no audit record here, because it has closed the log. A dry run changes nothing.
-    if (place.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(recorded, status, call.startMs);
+    if (route.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(recorded, status, call.startMs);
   };
   try {
-    await place.serve(context, call, who);
+    await route.serve(context, call, who);
   } catch (cause) {
-    const { status } = restError(cause, { errorCode: place.code });
+    const { status } = restError(cause, { errorCode: route.code });
     // A failed request is audited too if it has imported jobs, or if an internal error may hide a change.
     if (call.imported || (status >= 500 && !callerLeft(cause))) audit(status);
     throw cause;
@@ -236,20 +237,20 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
 }
 
 /** Ends the request as soon as its caller loses access to `method`, even while the request waits for the client. */
-function watch({ guard }: AdminHttp, call: Request, method: DescMethod): void {
+function watch({ guard }: AdminHttp, call: AdminRequest, method: DescMethod): void {
   call.access = accessOf(method, restExtensions);
   call.unwatch?.();
   if (call.who === undefined) return;
   call.unwatch = guard.watch(call.who, call.access, () => {
     call.over.abort();
-    if (call.res.headersSent) breakOff(call.res);
+    if (call.res.headersSent) abortResponse(call.res);
   });
 }
 
 /** Checks that the caller may use the named `AdminService` method, and returns the request as a call of that method. */
-async function allow(
+async function authorize(
   context: AdminHttp,
-  { req, over: { signal } }: Request,
+  { req, over: { signal } }: AdminRequest,
   verb: string,
   method: string,
 ): Promise<Call> {
@@ -285,7 +286,7 @@ async function allow(
  * Serves a restore. A full backup replaces all of the node's data, while a JSON export adds its jobs to that data.
  * After the response, new connections use the restored data.
  */
-async function restore(context: AdminHttp, call: Request, caller: Call): Promise<void> {
+async function restore(context: AdminHttp, call: AdminRequest, caller: Call): Promise<void> {
   const { req } = call;
   const query = new RestoreQuery(call.query);
   const { validateOnly, state } = query;
@@ -298,9 +299,9 @@ async function restore(context: AdminHttp, call: Request, caller: Call): Promise
     received = await receiveBackup(context, req, caller, {
       jobsOnly: query.jobsOnly,
       hold,
-      mayImport: () => allow(context, call, "POST", "ImportJobs").then(() => query.assertFits("json")),
+      mayImport: () => authorize(context, call, "POST", "ImportJobs").then(() => query.assertFits("json")),
       async mayReplace() {
-        watch(context, call, (await allow(context, call, "POST", "Restore")).method);
+        watch(context, call, (await authorize(context, call, "POST", "Restore")).method);
         query.assertFits("archive");
       },
     });
@@ -342,7 +343,7 @@ async function restore(context: AdminHttp, call: Request, caller: Call): Promise
  * status. A later error breaks the connection, which leaves the file without its end record.
  */
 async function stream(
-  call: Request,
+  call: AdminRequest,
   type: string,
   name: string | undefined,
   pieces: AsyncGenerator<Uint8Array>,
@@ -352,7 +353,7 @@ async function stream(
     let piece = await pieces.next();
     assertAccess(call);
     const disposition = name === undefined ? [] : ["Content-Disposition", `attachment; filename="${name}"`];
-    head(call, 200, ["Content-Type", type, ...disposition]);
+    sendHeaders(call, 200, ["Content-Type", type, ...disposition]);
     for (; !piece.done; piece = await pieces.next()) {
       for (let at = 0; at < piece.value.length; at += pieceBytesMax) {
         if (res.destroyed || res.closed) return;
@@ -366,16 +367,16 @@ async function stream(
   }
 }
 
-function assertAccess(call: Request): void {
+function assertAccess(call: AdminRequest): void {
   const refusal = call.lostAccess();
   if (refusal !== undefined) throw refusal;
 }
 
 /** Resolves when the client has read enough, or has disconnected. A stalled client is disconnected. */
-async function drained({ res, clock }: Request): Promise<void> {
+async function drained({ res, clock }: AdminRequest): Promise<void> {
   // Aborting this controller removes the listener of whichever event did not occur.
   const over = new AbortController();
-  const cancelTimer = clock.after(stalledMs, () => breakOff(res));
+  const cancelTimer = clock.after(stalledMs, () => abortResponse(res));
   try {
     await Promise.race([once(res, "drain", over), once(res, "close", over)]);
   } finally {
@@ -385,7 +386,7 @@ async function drained({ res, clock }: Request): Promise<void> {
 }
 
 /** Aborts a response. An HTTP/2 stream needs an error for that, or it would end as if the response were complete. */
-function breakOff(res: NodeResponse): void {
+function abortResponse(res: NodeResponse): void {
   res.destroy("stream" in res ? new Error("the response is incomplete") : undefined);
 }
 
@@ -394,22 +395,22 @@ function callerLeft(cause: unknown): boolean {
   return ["ECONNRESET", "ERR_STREAM_PREMATURE_CLOSE"].includes((cause as { code?: string }).code ?? "");
 }
 
-function refuse(context: AdminHttp, place: Place, call: Request, cause: unknown): void {
+function sendError(context: AdminHttp, route: AdminRoute, call: AdminRequest, cause: unknown): void {
   const { req, res } = call;
   if (!(cause instanceof RpcError) && !callerLeft(cause))
-    context.onError(cause, `${place.verb} ${req.url?.split("?")[0]}`, String(res.getHeader("x-request-id")));
-  if (res.headersSent || res.destroyed) return breakOff(res);
-  const e = restError(cause, { errorCode: place.code });
+    context.onError(cause, `${route.verb} ${req.url?.split("?")[0]}`, String(res.getHeader("x-request-id")));
+  if (res.headersSent || res.destroyed) return abortResponse(res);
+  const e = restError(cause, { errorCode: route.code });
   const body = Buffer.from(errorText(e));
-  head(call, e.status, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
+  sendHeaders(call, e.status, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
 }
 
-function json(call: Request, value: unknown): void {
+function json(call: AdminRequest, value: unknown): void {
   const body = Buffer.from(`${JSON.stringify(value)}\n`);
-  head(call, 200, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
+  sendHeaders(call, 200, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
 }
 
-function head({ res, clock, startMs }: Request, status: number, headers: string[]): ServerResponse {
+function sendHeaders({ res, clock, startMs }: AdminRequest, status: number, headers: string[]): ServerResponse {
   const response = res as ServerResponse;
   response.writeHead(status, ["Server-Timing", serverTiming(clock.monotonicMs() - startMs), ...headers]);
   return response;

@@ -71,7 +71,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
   const routes = textRoutes(context);
   const streams = streamRoutes(context);
   const { producer, worker } = context.options.codeq;
-  const ofCodeq = producer !== undefined || worker !== undefined;
+  const servesCodeq = producer !== undefined || worker !== undefined;
   /** Checks the caller's access to the named route. For an unknown path, any valid credential is enough. */
   const admit = (req: IncomingMessage, name: string | undefined): Admitted | Promise<Admitted> => {
     const peer = peerOf(req);
@@ -141,7 +141,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
     let admitted = needed ? admit(req, isKnown ? name : undefined) : undefined;
     // codeQ's scrapers send no credential, so such a request gets only the codeQ metrics. A wrong credential is still
     // an error.
-    if (ofCodeq && path === "/metrics" && admitted instanceof RpcError && credentialOf(headerOf(req)) === "") {
+    if (servesCodeq && path === "/metrics" && admitted instanceof RpcError && credentialOf(headerOf(req)) === "") {
       admitted = undefined;
       route = async (send) => sendMetrics(send, await context.codeqMetrics.text());
     }

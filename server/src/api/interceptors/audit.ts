@@ -6,7 +6,7 @@ import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { DeclareSchedulesResponseSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { accessOf, type Call, methodPath, restBindings, restExtensions, Scope } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
-import { defaultNamespace, Principal, principalOf, sees, withAccessOfNow } from "../../auth/principal.js";
+import { defaultNamespace, Principal, principalOf, sees, withFrozenAccess } from "../../auth/principal.js";
 import { restStatusOf } from "../../auth/refusals.js";
 import { decisions, watchChanges } from "../../rpc/changes.js";
 import { callIn } from "../../util/call-context.js";
@@ -80,7 +80,7 @@ function repeatsDeclaration(response: unknown): boolean {
  * in the selected namespace, which receives the jobs.
  */
 function recordedAs(call: Call): Principal {
-  const who = principalOf(withAccessOfNow(call))!;
+  const who = principalOf(withFrozenAccess(call))!;
   const { method } = call;
   const isOfServer =
     accessOf(method, restExtensions).scope === Scope.cluster && method !== AdminService.method.importJobs;

@@ -9,19 +9,19 @@ import { callIn } from "../../util/call-context.js";
 import { toRpcError } from "../../util/messages.js";
 import { readsEngine, reportsIndex } from "./log-index.js";
 
-const ofChanges = new FieldLimits();
+const writeLimits = new FieldLimits();
 /**
  * Lists in reads have a lower limit. A read waits for its turn, and meanwhile a long list of short strings uses several
  * times the memory that is counted for it.
  */
-const ofReads = new FieldLimits(10_000);
+const readLimits = new FieldLimits(10_000);
 
 /** Rejects requests that are outside the limits that the protos set on their fields. */
 export const fieldLimits =
   (deps: RpcDeps): Interceptor =>
   (next) =>
   (request) => {
-    const limits = readsEngine(request.method) ? ofReads : ofChanges;
+    const limits = readsEngine(request.method) ? readLimits : writeLimits;
     const violation = request.stream ? undefined : limits.fault(request.method.input, request.message);
     if (violation === undefined) return next(request);
     if (reportsIndex(request.method)) setLogIndex(callIn(request.contextValues), deps.replica.engine.appliedIndex);

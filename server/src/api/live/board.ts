@@ -30,7 +30,7 @@ export interface Topic<Row extends object> {
 }
 
 /** A cached row, together with its encoded message. */
-interface Kept {
+interface CachedRow {
   row: object;
   bytes: Uint8Array;
   /** The version of the board in which the row last changed. */
@@ -52,7 +52,7 @@ export class Board {
   readonly access: Access;
   /** The version rises with each refresh that changes a row. */
   version = 1;
-  private readonly rows = new Map<string, Kept>();
+  private readonly rows = new Map<string, CachedRow>();
   /** Maps the key of each removed row to the version in which it was removed. */
   private gone = new Map<string, number>();
   /** The board no longer knows which rows were removed up to and including this version. */
@@ -105,7 +105,7 @@ export class Board {
       if (this.put(key, row, call, next)) isChanged = true;
       await read.end();
     }
-    if (seen < this.rows.size) this.removeOld(next);
+    if (seen < this.rows.size) this.removeMissingRows(next);
     // The version is raised last, so that a subscriber that read during the refresh receives these changes again.
     else if (isChanged) this.version = next;
     this.index = index;
@@ -127,7 +127,7 @@ export class Board {
     return true;
   }
 
-  private removeOld(version: number): void {
+  private removeMissingRows(version: number): void {
     for (const [key, { round }] of this.rows) {
       if (round === this.round) continue;
       this.rows.delete(key);

@@ -3,7 +3,7 @@
 
 import type { LiveTopic } from "@corvo/gen/corvo/v1/live_pb.js";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
-import { principalOf, withAccessOfNow } from "../../auth/principal.js";
+import { principalOf, withFrozenAccess } from "../../auth/principal.js";
 import type { Board } from "./board.js";
 import type { LiveDeps } from "./deps.js";
 import { JobChanges } from "./job-changes.js";
@@ -14,7 +14,7 @@ import { type Sources, Watcher } from "./watcher.js";
 type Request = ConstructorParameters<typeof Watcher>[3];
 
 /** Changes are sent up to four times per second. */
-const stepMs = 250;
+const roundIntervalMs = 250;
 /**
  * After each round and each cache refresh, the hub pauses for this multiple of the time spent. A tenant therefore uses
  * at most 4 % of the event loop, and only delays its own subscribers.
@@ -26,7 +26,7 @@ const sliceMs = 2;
 const stuckMsMax = 60_000;
 
 /** After a poll, the cached rows are kept this long, so that the next poll can reuse them. */
-const keptMs = 10_000;
+const pollCacheMs = 10_000;
 
 /** Receives the responses for one subscriber. */
 interface LiveSink {
@@ -60,7 +60,7 @@ export class LiveHub {
   watch(call: Call, request: Request, sink: LiveSink): () => void {
     const watcher = new Watcher(this.deps, this.changes, call, request);
     this.readers.set(watcher, sink);
-    this.plan(0);
+    this.scheduleRound(0);
     return () => {
       this.readers.delete(watcher);
       watcher.close();
@@ -72,14 +72,14 @@ export class LiveHub {
     const watcher = new Watcher(this.deps, this.changes, call, request);
     try {
       const [response] = await watcher.next(await this.refresh(this.viewOf(watcher, this.tenants)), true);
-      if (this.cancelTimer === undefined) this.plan(keptMs);
+      if (this.cancelTimer === undefined) this.scheduleRound(pollCacheMs);
       return response;
     } finally {
       watcher.close();
     }
   }
 
-  private plan(waitMs: number): void {
+  private scheduleRound(waitMs: number): void {
     if (this.isRunning) return;
     this.cancelTimer?.();
     const cooldownMs = this.notBeforeMs - this.deps.clock.monotonicMs();
@@ -109,7 +109,7 @@ export class LiveHub {
     this.tenants = used;
     this.notBeforeMs = nowMs + pauseAfter(costMs, before);
     this.isRunning = false;
-    if (this.readers.size > 0) this.plan(stepMs);
+    if (this.readers.size > 0) this.scheduleRound(roundIntervalMs);
   }
 
   private async serve(watcher: Watcher, sink: LiveSink, used: Map<string, Map<LiveTopic, Board>>): Promise<void> {
@@ -122,7 +122,7 @@ export class LiveHub {
     }
     watcher.busySinceMs = nowMs;
     try {
-      if (this.hasMoved()) throw notLeader();
+      if (this.hasOtherLeader()) throw notLeader();
       const sources = (watcher.isNew ? undefined : this.duringCooldown(view)) ?? (await this.refresh(view));
       if (!this.readers.has(watcher)) return;
       for (const response of await watcher.next(sources)) {
@@ -142,7 +142,7 @@ export class LiveHub {
   }
 
   /** Reports whether another node has become the leader. Only the leader knows the rates and the workers. */
-  private hasMoved(): boolean {
+  private hasOtherLeader(): boolean {
     const { cluster } = this.deps;
     return cluster?.hasPeers === true && !cluster.leads && cluster.leader !== undefined;
   }
@@ -159,7 +159,7 @@ export class LiveHub {
       known.set(topic, board);
       boards.set(topic, board);
     }
-    return { tenant, boards, call: withAccessOfNow(call) };
+    return { tenant, boards, call: withFrozenAccess(call) };
   }
 
   /**

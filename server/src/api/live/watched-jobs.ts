@@ -12,7 +12,7 @@ import type { LiveDeps } from "./deps.js";
 import type { JobChanges, WatchedJob } from "./job-changes.js";
 
 /** A watched job, and what the subscriber has been told about it. */
-interface Shown {
+interface ShownJob {
   id: string;
   seq: number;
   job: WatchedJob;
@@ -25,7 +25,7 @@ interface Shown {
 /** Tracks the jobs that one subscriber watches by ID. */
 export class WatchedJobs {
   private readonly unknown: string[] = [];
-  private readonly shown: Shown[] = [];
+  private readonly shown: ShownJob[] = [];
 
   constructor(
     private readonly deps: LiveDeps,

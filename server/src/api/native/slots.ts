@@ -18,20 +18,20 @@ export class Slots {
   /** Takes a slot. If none is free, it returns a promise that resolves once the frame has one. */
   take(namespace: string): void | Promise<void> {
     this.counters.frames++;
-    if (this.counters.framesInFlight < this.max || this.hasFew(namespace)) return this.count(namespace, 1);
+    if (this.counters.framesInFlight < this.max || this.isBelowReserve(namespace)) return this.count(namespace, 1);
     return new Promise((start) => this.waiting.add(namespace, { namespace, start }));
   }
 
   release(namespace: string): void {
     this.count(namespace, -1);
-    const own = this.hasFew(namespace) ? this.waiting.takeOf(namespace) : undefined;
+    const own = this.isBelowReserve(namespace) ? this.waiting.takeOf(namespace) : undefined;
     const next = own ?? (this.counters.framesInFlight < this.max ? this.waiting.take() : undefined);
     if (next === undefined) return;
     this.count(next.namespace, 1);
     next.start();
   }
 
-  private hasFew(namespace: string): boolean {
+  private isBelowReserve(namespace: string): boolean {
     return (this.held.get(namespace) ?? 0) < Math.floor(this.max / 32);
   }
 

@@ -8,7 +8,7 @@ import { limits, nodeRequestIdPrefix, queueScopeFault, Verb } from "@corvo/proto
 import { type Call, rejected } from "@corvo/transport";
 import type { Guard } from "../../auth/guard.js";
 import { generatedKeyPattern, keyHashPattern } from "../../auth/key-directory.js";
-import { defaultNamespace, type Principal, sees, withAccessOfNow } from "../../auth/principal.js";
+import { defaultNamespace, type Principal, sees, withFrozenAccess } from "../../auth/principal.js";
 import type { KeyRecord } from "../../auth/records.js";
 import { forbidden, mustExistHeader, noNamespace } from "../../auth/refusals.js";
 import { guesses } from "../../auth/wrong-credentials.js";
@@ -56,8 +56,8 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     const expiresAtMs = request.expiresAt === "" ? 0 : parseRfc3339(request.expiresAt);
     if (expiresAtMs === undefined) throw invalid("expires_at", "expires_at must be RFC3339 timestamp");
     const role = request.role || "readonly";
-    guard.granting.roles(who, [role]);
-    guard.granting.reach(who, { namespace, queueScope: request.queueScope, expiresAtMs });
+    guard.granting.assertMayGrantRoles(who, [role]);
+    guard.granting.assertMayGrantReach(who, { namespace, queueScope: request.queueScope, expiresAtMs });
     if (guard.directory.open && request.enabled !== false)
       checkFirstKey({ role, namespace, queueScope: request.queueScope, expiresAtMs }, deps.nowMs());
     const text = (): string => (given !== "" ? given : generateKey(deps, who, namespace, request.requestId));
@@ -123,7 +123,7 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
  * long.
  */
 async function listVisibleKeys({ guard }: RpcDeps, call: Call, read: LongRead): Promise<KeyRecord[]> {
-  const who = principal(withAccessOfNow(call));
+  const who = principal(withFrozenAccess(call));
   const { directory } = guard;
   directory.refresh();
   const shown: KeyRecord[] = [];
@@ -282,7 +282,7 @@ function assertMayChange(guard: Guard, who: Principal, keyHash: string, role: st
   if (!reachable(guard, who, keyHash))
     throw forbidden("You cannot change this key because it belongs to another user.");
   assertMayRevoke(guard, who, keyHash);
-  guard.granting.roles(who, [role, ...(guard.directory.identityOf(keyHash)?.roles ?? [])]);
+  guard.granting.assertMayGrantRoles(who, [role, ...(guard.directory.identityOf(keyHash)?.roles ?? [])]);
 }
 
 /**

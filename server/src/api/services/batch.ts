@@ -14,7 +14,7 @@ import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { dependencies } from "./dependencies.js";
 import type { ServiceDeps } from "./deps.js";
-import { ask, shownJobs } from "./search.js";
+import { querySearchIndex, shownJobs } from "./search.js";
 
 export const batchService = (deps: ServiceDeps): Handlers<typeof pb.BatchService> => {
   const changes = commands(deps, pb.BatchService);
@@ -56,7 +56,7 @@ async function getChildren(
   const filter = { parent: jobId, ...within(deps, call) };
   const list =
     deps.view !== undefined && jobId !== ""
-      ? await ask(deps, call, Number(minIndex), (view, timeMs, by) =>
+      ? await querySearchIndex(deps, call, Number(minIndex), (view, timeMs, by) =>
           view.page({ filter, sort: "created_at", order: "desc", limit, cursor }, timeMs, by),
         )
       : undefined;

@@ -246,7 +246,7 @@ async function runBlocks(
     const places = Array.from({ length: Math.min(bulkBlockJobs, chosen.seqs.length - from) }, (_, i) => from + i);
     const work = {
       verb: bulkActions[request.action],
-      more: moreOf(request),
+      more: argumentOf(request),
       ...chosen,
       places,
       task: 0,
@@ -441,6 +441,6 @@ async function logStart(
 }
 
 /** Returns the action's argument: the target queue of a move, the new priority, or the `force` flag. */
-function moreOf({ action, moveToQueue, priority, force }: pb.BulkRequest): string | boolean {
+function argumentOf({ action, moveToQueue, priority, force }: pb.BulkRequest): string | boolean {
   return action === "move" ? moveToQueue : action === "change_priority" ? priority : force;
 }

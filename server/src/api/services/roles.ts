@@ -41,13 +41,13 @@ export const roleMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => {
         throw invalid("name", `"${request.name}" is a built-in role and cannot be changed. Choose another name.`);
       const role = new CustomRole(request.permissions);
       checkQuota(deps.guard.directory, request.name, role);
-      deps.guard.granting.permissions(principal(call), request.name, role);
+      deps.guard.granting.assertMaySetPermissions(principal(call), request.name, role);
       return changes.setRole(request, context);
     },
     deleteRole(request, context) {
       const call = callOf(context);
       if (isBuiltIn(request.name)) throw invalid("name", `"${request.name}" is a built-in role and cannot be deleted.`);
-      deps.guard.granting.withdraw(principal(call), request.name);
+      deps.guard.granting.assertMayChangeRole(principal(call), request.name);
       return changes.deleteRole(request, context);
     },
     listKeyRoles: ({ keyHash }, context) => ({
@@ -61,9 +61,9 @@ export const roleMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => {
       const who = principal(call);
       if (!reachable(deps.guard, who, request.keyHash))
         throw rejected("NOT_FOUND", "api key not found", { field: "key_hash" });
-      deps.guard.granting.roles(who, [request.role]);
+      deps.guard.granting.assertMayGrantRoles(who, [request.role]);
       const key = deps.guard.directory.identityOf(request.keyHash);
-      if (key !== undefined) deps.guard.granting.reach(who, key);
+      if (key !== undefined) deps.guard.granting.assertMayGrantReach(who, key);
       if (key !== undefined && key.roles.length >= rolesOfKeyMax && !key.roles.includes(request.role))
         throw rejected(
           "QUOTA_EXCEEDED",

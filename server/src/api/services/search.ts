@@ -47,7 +47,7 @@ export const searchService = (deps: ServiceDeps) =>
       const call = callOf(context);
       const { sort, order, limit, cursor, allowPartial } = request;
       const filter = filterOf(call, request);
-      const page = await ask(deps, call, Number(request.minIndex), (view, timeMs, by) =>
+      const page = await querySearchIndex(deps, call, Number(request.minIndex), (view, timeMs, by) =>
         view.page(
           { filter: { ...filter, ...within(deps, call) }, sort, order, limit, cursor, allowPartial },
           timeMs,
@@ -64,7 +64,7 @@ export const searchService = (deps: ServiceDeps) =>
     async searchFulltext({ q, limit, minIndex }, context) {
       const call = callOf(context);
       const wanted = /^\d{1,3}$/.test(limit) ? Number(limit) : 0;
-      const found = await ask(deps, call, Number(minIndex), (view, timeMs, by) =>
+      const found = await querySearchIndex(deps, call, Number(minIndex), (view, timeMs, by) =>
         view.fulltext(q, pageSize(wanted, 50, 500), within(deps, call).onlyQueues, timeMs, by),
       );
       const response = fromBinary(SearchFulltextResponseSchema, found);
@@ -111,7 +111,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
     prefix: name === "queue" ? (who?.prefix ?? "") + request.prefix : request.prefix,
   }));
   const limit = pageSize(request.limit, 10, 100);
-  const counted = await ask(deps, call, Number(request.minIndex), (view, timeMs, asker) =>
+  const counted = await querySearchIndex(deps, call, Number(request.minIndex), (view, timeMs, asker) =>
     view.count({ filter: { ...filter, ...within(deps, call) }, by, limit }, Math.min(countMsMax, timeMs), asker),
   );
   checkQueueIsNoPattern(deps, call, filter, "filter.queue");
@@ -150,7 +150,7 @@ async function explainAll(deps: ServiceDeps, call: Call, jobs: readonly JobSumma
 /**
  * Waits until the search index has reached `minIndex`, and then runs a query. Throws an RpcError if either step fails.
  */
-export async function ask(
+export async function querySearchIndex(
   deps: ServiceDeps,
   call: Call,
   minIndex: number,

@@ -90,8 +90,8 @@ function assertMayChange(
   }
   const [now, next] = [guard.sso.settings.groupRoles, withStored(options.sso, request).groupRoles];
   const added = grantsOnlyIn(next, now);
-  guard.granting.roles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
-  for (const grant of added) guard.granting.people(who, grant);
+  guard.granting.assertMayGrantRoles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
+  for (const grant of added) guard.granting.assertMayGrantToUsers(who, grant);
   if (who.overAll) return;
   // Users lose the default role when a group gives them a role, and would then add their jobs in the caller's
   // namespace.
@@ -109,8 +109,8 @@ function assertMayChange(
   // Users who lose their last role from a group get the default role.
   const losesAll = (group: string): boolean => rolesOf(now, group).size > 0 && rolesOf(next, group).size === 0;
   if (defaultRole === "" || defaultRole === "readonly" || !Object.keys(now).some(losesAll)) return;
-  guard.granting.roles(who, [usual.role]);
-  guard.granting.people(who, defaultRole);
+  guard.granting.assertMayGrantRoles(who, [usual.role]);
+  guard.granting.assertMayGrantToUsers(who, defaultRole);
 }
 
 type GroupRoles = SsoSettings["groupRoles"];

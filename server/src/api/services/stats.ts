@@ -13,7 +13,7 @@ import { applied, setLogIndex } from "../../rpc/index-waits.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import type { ServiceDeps } from "./deps.js";
-import { ask } from "./search.js";
+import { querySearchIndex } from "./search.js";
 
 const minuteMs = 60_000;
 
@@ -29,7 +29,7 @@ export const statsService = (deps: ServiceDeps): Handlers<typeof pb.StatsService
       setLogIndex(call, deps.replica.engine.appliedIndex);
       throw rejected("NOT_FOUND", `error group "${id}" not found`, { field: "id" });
     }
-    const compared = await ask(deps, call, Number(minIndex), (view, timeMs, by) =>
+    const compared = await querySearchIndex(deps, call, Number(minIndex), (view, timeMs, by) =>
       view.compare(id, found.queue, timeMs, by),
     );
     return fromBinary(pb.CompareErrorGroupResponseSchema, compared);

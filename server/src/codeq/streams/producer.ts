@@ -11,7 +11,7 @@ import {
 import { isUtf8Range } from "@corvo/protocol";
 import { type Call, type MessageSink, rejected } from "@corvo/transport";
 import { streamAccess } from "../access.js";
-import { failRemaining } from "../batch.js";
+import { completeRemaining } from "../batch.js";
 import type { CodeqCaller } from "../caller.js";
 import { type NewTask, TaskCreator } from "../create.js";
 import type { CodeqDeps } from "../deps.js";
@@ -45,7 +45,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
   protected async hello({ event }: ProducerEvent): Promise<[CodeqCaller, ServerEventInit]> {
     if (event.case !== "hello") throw rejected("WRONG_STATE", "first event must be Hello");
     if (event.value.token === "") throw rejected("UNAUTHENTICATED", "missing token");
-    const caller = await this.deps.codeq.ofStream("producer", event.value.token, this.stream);
+    const caller = await this.deps.codeq.authenticateStream("producer", event.value.token, this.stream);
     const value = { tenantId: caller.tenant, subject: caller.rights.id };
     return [caller, { event: { case: "helloAck", value } }];
   }
@@ -63,14 +63,14 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
       case "createBatch": {
         const { tasks } = event.value;
         if (tasks.length === 0) return undefined;
-        if (tasks.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
+        if (tasks.length > batchMax) return errorEvent("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
         const acks = this.limited(tasks.map(({ seq }) => seq)) ?? (await this.createAll(tasks, call));
         return { event: { case: "createAckBatch", value: { acks } } };
       }
       case "hello":
-        return problem("FailedPrecondition", "already-authenticated");
+        return errorEvent("FailedPrecondition", "already-authenticated");
       default:
-        return problem("InvalidArgument", "unknown-event");
+        return errorEvent("InvalidArgument", "unknown-event");
     }
   }
 
@@ -96,7 +96,7 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
       return tasks.map(({ seq }) => ({ seq, errorMessage }));
     }
     const acks = ids.map((id, at) => (id === undefined ? undefined : added(tasks[at], id)));
-    return failRemaining(this.deps, call, acks, (at) => this.create(tasks[at], call));
+    return completeRemaining(this.deps, call, acks, (at) => this.create(tasks[at], call));
   }
 
   private async create(task: CreateTask, call: Call): Promise<Ack> {
@@ -136,6 +136,6 @@ function added({ seq }: CreateTask, jobId: string): Ack {
   return { seq, ok: true, taskId: taskIdOf(jobId) };
 }
 
-function problem(code: string, message: string): ServerEventInit {
+function errorEvent(code: string, message: string): ServerEventInit {
   return { event: { case: "error", value: { code, message } } };
 }

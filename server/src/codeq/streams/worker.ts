@@ -16,7 +16,7 @@ import { accessOf, type Call, type MessageSink, RpcError, rejected, restExtensio
 import { timestamp } from "../../util/messages.js";
 import { wholeSeconds } from "../../util/times.js";
 import { streamAccess } from "../access.js";
-import { failRemaining } from "../batch.js";
+import { completeRemaining } from "../batch.js";
 import { CallParts } from "../call-parts.js";
 import { CodeqCaller } from "../caller.js";
 import { pause, TaskClaims, taskBytes } from "../claim.js";
@@ -25,7 +25,7 @@ import { TaskHolder } from "../end.js";
 import { jobIdOf, taskIdOf } from "../ids.js";
 import { memoryOfEvent } from "../memory.js";
 import { checkOutcomes } from "../outcomes.js";
-import { attemptsOf, commandOf, tagsOf, turned } from "../task.js";
+import { attemptsOf, commandOf, convertPriority, tagsOf } from "../task.js";
 import { batchMax, refusalText, Session } from "./session.js";
 import type { Move, OpenSession } from "./tenant-streams.js";
 
@@ -86,7 +86,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   protected async hello({ event }: WorkerEvent): Promise<[CodeqCaller, ServerEventInit]> {
     if (event.case !== "hello") throw rejected("WRONG_STATE", "first event must be Hello");
     if (event.value.token === "") throw rejected("UNAUTHENTICATED", "auth failed: missing token");
-    const found = await this.deps.codeq.ofStream("worker", event.value.token, this.stream);
+    const found = await this.deps.codeq.authenticateStream("worker", event.value.token, this.stream);
     const id = event.value.workerId.trim() || found.rights.id;
     const caller = new CodeqCaller(found, { ...found.rights, id }, found.isOfCorvo);
     return [caller, { event: { case: "helloAck", value: { workerId: id, tenantId: caller.tenant } } }];
@@ -97,8 +97,8 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   protected async handle({ event }: WorkerEvent, call: Call): Promise<ServerEventInit | undefined> {
-    if (event.case === "hello") return problem("FailedPrecondition", "already-authenticated");
-    if (event.case === undefined) return problem("InvalidArgument", "unknown-event");
+    if (event.case === "hello") return errorEvent("FailedPrecondition", "already-authenticated");
+    if (event.case === undefined) return errorEvent("InvalidArgument", "unknown-event");
     if (!needs[event.case](this.caller!)) return missingScope;
     switch (event.case) {
       case "ready":
@@ -108,7 +108,8 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
       case "resultBatch": {
         const { results } = event.value;
         if (results.length === 0) return undefined;
-        if (results.length > batchMax) return problem("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
+        if (results.length > batchMax)
+          return errorEvent("InvalidArgument", `batch size exceeds maximum of ${batchMax}`);
         return { event: { case: "resultAckBatch", value: { acks: await this.results(results, call) } } };
       }
       case "nack": {
@@ -154,8 +155,8 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
         // An exceeded limit ends the stream. Retrying instead would let many streams with thousands of events each use
         // up all memory.
         if (!(cause instanceof RpcError) || cause.reason === "TOO_MANY_STREAMS") throw cause;
-        if (cause.reason === "FORBIDDEN") return problem("PermissionDenied", cause.message);
-        if (cause.code === "invalid_argument") return problem("InvalidArgument", cause.message);
+        if (cause.reason === "FORBIDDEN") return errorEvent("PermissionDenied", cause.message);
+        if (cause.code === "invalid_argument") return errorEvent("InvalidArgument", cause.message);
         await attempts.run(rest);
       }
     }
@@ -216,7 +217,7 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     const acks = results.map((result) =>
       result === plain[next] && completed[next++] ? { taskId: result.taskId, ok: true } : undefined,
     );
-    return failRemaining<Acknowledged>(this.deps, call, acks, (at) => this.result(results[at], call));
+    return completeRemaining<Acknowledged>(this.deps, call, acks, (at) => this.result(results[at], call));
   }
 
   private async result(reported: Result, call: Call): Promise<Acknowledged> {
@@ -250,7 +251,7 @@ function streamTask(job: JobBrief, tenantId: string): MessageInitShape<typeof Ta
     id: taskIdOf(job.id),
     command: commandOf(job, tags),
     payload: job.payload,
-    priority: turned(job.priority),
+    priority: convertPriority(job.priority),
     webhook: job.callbackUrl,
     status: "IN_PROGRESS",
     workerId: job.workerId,
@@ -278,13 +279,13 @@ function isPlain({ status, resultJson, error }: Result): boolean {
   return status === "COMPLETED" && error === "" && (resultJson.length === 0 || resultJson[0] === "{".charCodeAt(0));
 }
 
-function problem(code: string, message: string): ServerEventInit {
+function errorEvent(code: string, message: string): ServerEventInit {
   return { event: { case: "error", value: { code, message } } };
 }
 
 const nothing = (): undefined => undefined;
 
-const missingScope = problem("PermissionDenied", "missing scope");
+const missingScope = errorEvent("PermissionDenied", "missing scope");
 
 const strict = new TextDecoder("utf-8", { fatal: true });
 
