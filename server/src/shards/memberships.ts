@@ -23,18 +23,18 @@ export async function findClusters(
   port: number,
   log: Log,
   signal: AbortSignal,
-  early: StartState,
+  startup: StartState,
   damaged: boolean,
 ): Promise<Found> {
   await settleShards(options);
-  await waitIfDiverged(options, log, signal, early);
+  await waitIfDiverged(options, log, signal, startup);
   const found: (ClusterFile | undefined)[] = [];
   for (let shard = 0; shard < options.shards; shard++) {
     const own = optionsOfShard(options, shard);
     await mkdir(own.dataDir, { recursive: true });
-    await supplement(options, shard);
+    await deriveClusterFile(options, shard);
     const bootstraps = shard > 0 && found[0] === undefined;
-    const finding = bootstraps ? readClusterFile(own.dataDir) : findCluster(own, port, log, signal, early, damaged);
+    const finding = bootstraps ? readClusterFile(own.dataDir) : findCluster(own, port, log, signal, startup, damaged);
     found.push(await inShard(shard, voteDuringRepair(finding, { options, shard, port, log, damaged })));
   }
   return found;
@@ -44,7 +44,7 @@ export async function findClusters(
  * Gives a shard without data the cluster file of another shard. Either this node has just joined through shard 0, or
  * the shard has lost its data, which `findCluster` then notices.
  */
-async function supplement(options: ServerOptions, shard: number): Promise<void> {
+async function deriveClusterFile(options: ServerOptions, shard: number): Promise<void> {
   const dirOf = (one: number): string => optionsOfShard(options, one).dataDir;
   if (existsSync(join(dirOf(shard), "identity")) || (await readClusterFile(dirOf(shard))) !== undefined) return;
   for (let other = 0; other < options.shards; other++) {
@@ -61,7 +61,7 @@ async function supplement(options: ServerOptions, shard: number): Promise<void> 
   }
 }
 
-/** Call it before this node stops. It hands the shards that it leads to other nodes. */
+/** Transfers the leadership of this node's shards to other nodes. Call it before this node stops. */
 export async function leaveAll(memberships: readonly Membership[], log: Log): Promise<void> {
   const led = memberships.filter(({ hasPeers, leads }) => hasPeers && leads);
   if (led.length === 0) return;
@@ -82,8 +82,8 @@ export async function whenReady(memberships: readonly Membership[]): Promise<voi
 }
 
 /**
- * Resolves when this node must start again, because a shard has got a copy of its state or must join again. Copies that
- * are arriving are not interrupted.
+ * Resolves when this node must restart, because a shard has received a snapshot or has to rejoin the cluster. It first
+ * waits for the snapshots that other shards are still receiving.
  */
 export async function whenMustReopen(memberships: readonly Membership[]): Promise<void> {
   if (memberships.length === 0) return new Promise(() => {});
