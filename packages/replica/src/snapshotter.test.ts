@@ -67,6 +67,13 @@ function room(given: {
   return { clock, engine, cuts, entriesKept, deletedThrough, snapshotter, apply };
 }
 
+test("entries that are applied during a shutdown start no snapshot", async () => {
+  const { cuts, apply, snapshotter } = room({ thresholdEntries: 10, logBytesMin: 0 });
+  await snapshotter.stop();
+  await apply(20);
+  expect(cuts).toEqual([]);
+});
+
 test("with a threshold alone, a snapshot follows after so many entries", async () => {
   const { cuts, apply } = room({ thresholdEntries: 50, logBytesMin: 0 });
   await apply(120);

@@ -106,8 +106,12 @@ export class Snapshotter {
       this.marks.push({ index, bytes: this.appendedBytes });
       if (this.marks.length > marksMax) this.marks.shift();
     }
-    if (this.running || this.holds > 0 || !this.hasEnoughEntries(index) || !this.isWorthwhile()) return;
+    if (this.isBusy || !this.hasEnoughEntries(index) || !this.isWorthwhile()) return;
     void this.cut();
+  }
+
+  private get isBusy(): boolean {
+    return this.isStopped || this.holds > 0 || this.running !== undefined;
   }
 
   /**
@@ -160,9 +164,8 @@ export class Snapshotter {
    * returns true.
    */
   async freeSpace(makeRoom: () => Promise<boolean>): Promise<void> {
-    const isBusy = (): boolean => this.isStopped || this.holds > 0 || this.running !== undefined;
     const { clock, engine } = this.options;
-    if (isBusy()) return;
+    if (this.isBusy) return;
     if (this.deletableIndex < (this.latest?.index ?? 0)) {
       // A working backup will upload these entries in a moment, and deleting them now would leave a gap in its history.
       this.backupDueMs ??= clock.monotonicMs() + backupWaitMs;
@@ -171,10 +174,10 @@ export class Snapshotter {
     this.backupDueMs = undefined;
     await this.dropFallback(Infinity);
     const startMs = clock.monotonicMs();
-    if (isBusy() || startMs < this.pausedUntilMs) return;
+    if (this.isBusy || startMs < this.pausedUntilMs) return;
     const index = engine.appliedIndex;
     await this.cut({ isQuiet: true });
-    if ((this.latest?.index ?? 1) < index && (await makeRoom()) && !isBusy()) await this.cut({ isQuiet: true });
+    if ((this.latest?.index ?? 1) < index && (await makeRoom()) && !this.isBusy) await this.cut({ isQuiet: true });
     this.pausedUntilMs = startMs + 5 * (clock.monotonicMs() - startMs);
   }
 
@@ -200,9 +203,7 @@ export class Snapshotter {
     this.lastIndex = 0;
   }
 
-  /**
-   * Stops the timer for the first snapshot and disables `freeSpace`. Resolves after a running snapshot has finished.
-   */
+  /** Stops all automatic snapshots. Resolves after a running snapshot has finished. */
   stop(): Promise<void> {
     this.isStopped = true;
     this.cancelFirst();
