@@ -3,6 +3,7 @@
 // are listed here.
 
 import { type DescMessage, fromBinary, type Message, type MessageShape, toBinary } from "@bufbuild/protobuf";
+import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { SetApprovalPolicyRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { CreateBatchRequestSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
@@ -122,8 +123,11 @@ const messageRules = new Map([
   }),
 
   // A webhook whose host is no longer allowed can still be disabled.
-  rule(SetWebhookRequestSchema, ({ url, enabled }, { checkHost }) =>
-    urlViolation(url, "url", "INVALID_WEBHOOK", enabled === false ? undefined : checkHost),
+  rule(
+    SetWebhookRequestSchema,
+    ({ url, enabled, events }, { checkHost }) =>
+      urlViolation(url, "url", "INVALID_WEBHOOK", enabled === false ? undefined : checkHost) ??
+      unknownEventType(events),
   ),
 
   rule(SetRetentionRequestSchema, ({ completedMs, deadMs, cancelledMs, maxBytes }) =>
@@ -174,4 +178,11 @@ function scheduleViolation(schedule: PutScheduleRequest, options: ValidationOpti
   if (job.delayMs > 0) return notAllowed("delay_ms");
   if (job.dependsOn.length > 0) return notAllowed("depends_on", "UNSUPPORTED");
   return job.requestId !== "" ? notAllowed("request_id") : undefined;
+}
+
+/** A webhook with a misspelled event type would silently miss those events. */
+function unknownEventType(events: readonly string[]): Violation | undefined {
+  const known: readonly string[] = ["*", ...eventTypes];
+  const at = events.findIndex((type) => !known.includes(type.trim().toLowerCase()));
+  return at < 0 ? undefined : invalid(`events[${at}]`, quoted(events[at]), `Use one of: ${known.join(", ")}.`);
 }
