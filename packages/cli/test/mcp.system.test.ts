@@ -213,3 +213,16 @@ test.each([
   const outcome = await runCli(["mcp", "--tools", "tools.json"], { files: { "tools.json": JSON.stringify([tool]) } });
   expect(outcome).toMatchObject({ code: 2, err: expect.stringContaining(message) });
 });
+
+test("an integer beyond 2^53 is rejected in arguments, and stays exact in a result", async () => {
+  const client = await connect(overStdio("--allow-writes", "--tools", toolsFile));
+  expect(await call(client, "enqueue", { queue: "ids", payload: { ids: [1, 2 ** 53] } })).toMatch(
+    /^error: The number in "payload.ids.1" .* Send it as a string/,
+  );
+  expect(await call(client, "research", { topic: "crows", id: -(2 ** 60) })).toMatch(/^error: The number in "id"/);
+  const result = call(client, "research", { topic: "crows", id: Number.MAX_SAFE_INTEGER });
+  const { job_id, payload } = (await rest.post("fetch", { queues: ["research"], worker_id: "w", timeout: 30 })).json;
+  expect(payload.id).toBe(Number.MAX_SAFE_INTEGER);
+  await runCli(["job", "ack", job_id, "--result", '{"id":9007199254740993}'], { env: envFor(server) });
+  expect(await result).toBe('{"id":9007199254740993}');
+});

@@ -26,8 +26,9 @@ import type { Io } from "../core/io.js";
 import { readSteps } from "../core/job-history.js";
 import { readJson } from "../input/json-input.js";
 import { escapeControls } from "../text/controls.js";
+import { objectFields } from "../text/json.js";
 import { operatorToolNames } from "./operator-tools.js";
-import { errorResult, failureResult, textResult } from "./results.js";
+import { errorResult, failureResult, inexactNumberResult, textResult } from "./results.js";
 
 const toolsFile = z.array(
   z.strictObject({
@@ -64,6 +65,8 @@ const inlineWaitMs = 25_000;
 export function registerJobTools(server: McpServer, tasks: TasksExtension, tools: readonly JobTool[]): void {
   for (const { name, description, queue, inputSchema } of tools)
     server.registerTool(name, { description, inputSchema }, async (payload, call) => {
+      const rejection = inexactNumberResult(payload);
+      if (rejection) return rejection;
       const context = { name, queue, payload };
       try {
         if (declaresTasksExtension(call)) return await tasks.create(call, { context });
@@ -110,6 +113,9 @@ const answerForm = {
   properties: { approve: { type: "boolean", title: "Approve" }, note: { type: "string", title: "Note" } } as const,
   required: ["approve"],
 };
+
+/** A job with the original text of its result, in which large integers are still exact. */
+type TaskJob = Job & { resultJson: string };
 
 export class JobTaskStore implements TaskStore {
   constructor(
@@ -178,9 +184,10 @@ export class JobTaskStore implements TaskStore {
   }
 
   /** Finds only the caller's own tasks. Otherwise, a guessed ID could cancel any job, even without `--allow-writes`. */
-  private async findJob(id: string): Promise<Job | undefined> {
+  private async findJob(id: string): Promise<TaskJob | undefined> {
     if (!/^job_\w+$/.test(id)) return undefined;
-    const job = (await this.client.call("getJob", { job_id: id }).catch(ignoring(exitCodes.notFound)))?.body;
+    const response = await this.client.call("getJob", { job_id: id }).catch(ignoring(exitCodes.notFound));
+    const job = response && { ...response.body, resultJson: objectFields(response.text)?.get("result") ?? "null" };
     const tags: TaskTags = job?.tags ?? {};
     const isTask = this.tools.some(({ name, queue }) => name === tags.mcp_tool && queue === job?.queue);
     return isTask && job?.creator && job.creator === (await this.caller()) ? job : undefined;
@@ -205,9 +212,9 @@ function taskFields(job: Partial<Job> & Pick<Job, "id">) {
   return { taskId: job.id, createdAt, lastUpdatedAt, ttlMs: null, pollIntervalMs: 1000 };
 }
 
-function resultOf({ id, state, result, errors }: Job): CallToolResult {
+function resultOf({ id, state, result, resultJson, errors }: TaskJob): CallToolResult {
   if (state === "dead") return errorResult(`The job ${id} failed: ${errors?.at(-1)?.error ?? "it was rejected"}`);
-  return textResult(typeof result === "string" ? result : JSON.stringify(result ?? null));
+  return textResult(typeof result === "string" ? result : resultJson);
 }
 
 /** Returns an error handler that ignores one kind of failure and rethrows everything else. */

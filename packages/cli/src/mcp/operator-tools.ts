@@ -8,7 +8,7 @@ import type { ApiRequest, Client, MethodName } from "../core/client.js";
 import { readOutput, readSteps } from "../core/job-history.js";
 import type { Field } from "../input/request-flags.js";
 import { elements, encodeObject, objectFields, RawJson, rawFields } from "../text/json.js";
-import { failureResult, textResult, truncate } from "./results.js";
+import { failureResult, inexactNumberResult, textResult, truncate } from "./results.js";
 
 interface Tool {
   description: string;
@@ -129,8 +129,10 @@ export const operatorToolNames = Object.keys(tools);
 export function registerOperatorTools(server: McpServer, client: Client, allowWrites: boolean): void {
   for (const [name, { description, inputSchema, isRead, run }] of Object.entries(tools)) {
     if (!isRead && !allowWrites) continue;
-    server.registerTool(name, { description, inputSchema, annotations: { readOnlyHint: isRead } }, (args) =>
-      run(client, args).then(textResult, failureResult),
+    server.registerTool(
+      name,
+      { description, inputSchema, annotations: { readOnlyHint: isRead } },
+      async (args) => inexactNumberResult(args) ?? run(client, args).then(textResult, failureResult),
     );
   }
 }

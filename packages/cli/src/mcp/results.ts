@@ -23,3 +23,20 @@ export function failureResult(error: unknown): CallToolResult {
   if (!(error instanceof Failure)) throw error;
   return errorResult(error.hint ? `${error.message}\nHint: ${error.hint}` : error.message);
 }
+
+/**
+ * Returns an error if a tool's arguments contain an integer beyond 2^53. The MCP library has already parsed the
+ * request, so such a number may have been rounded to a different ID.
+ */
+export function inexactNumberResult(value: unknown, path = ""): CallToolResult | undefined {
+  if (typeof value === "number" && Math.abs(value) > Number.MAX_SAFE_INTEGER)
+    return errorResult(
+      `The number in "${path}" is outside the range of ±${Number.MAX_SAFE_INTEGER}, so it could be rounded. Send it as a string. Nothing was changed.`,
+    );
+  if (typeof value !== "object" || value === null) return undefined;
+  for (const [name, inner] of Object.entries(value)) {
+    const result = inexactNumberResult(inner, path === "" ? name : `${path}.${name}`);
+    if (result) return result;
+  }
+  return undefined;
+}

@@ -94,14 +94,14 @@ async function authenticate(client: Client, { headers }: IncomingMessage, isLoop
       if (token !== "" || !(error instanceof Failure) || error.exitCode !== exitCodes.notAllowed) throw error;
       throw new Failure(
         exitCodes.notAllowed,
-        "Send an API key that Corvo has generated as the bearer token. Create one with corvo keys create.",
+        "Send an API key that Corvo has generated as the bearer token. Create one with corvo key create.",
       );
     });
   const isProxied = Object.keys(headers).some((name) => /^(x-forwarded-.*|forwarded|x-real-ip|via)$/.test(name));
   if (body.open && (!isLoopback || isProxied))
     throw new Failure(
       exitCodes.notAllowed,
-      "Remote callers need an API key, but Corvo has none. Create one with corvo keys create.",
+      "Remote callers need an API key, but Corvo has none. Create one with corvo key create.",
     );
   return { token, clientId: body.caller_id, scopes: [] };
 }
