@@ -11,6 +11,10 @@ import { atLeader, namespacePerShard } from "./targets.js";
 export interface BenchOptions {
   server: string;
   apiKey: string;
+  /** The namespace that gets all of the load. If it is empty, that of the API key does, or one in each shard. */
+  namespace: string;
+  /** A phase fails when the server has confirmed no job for this long, not counting simulated work. */
+  stallMs: number;
   protocol: "rpc" | "http" | "matrix";
   jobs: number;
   concurrency: number;
@@ -82,7 +86,10 @@ export async function bench(options: BenchOptions): Promise<BenchReport> {
   const baseline = options.compare === "" ? undefined : readBenchReport(options.compare);
   const target: Target = {
     url: options.server.replace(/\/$/, ""),
-    headers: options.apiKey === "" ? {} : { "x-api-key": options.apiKey },
+    headers: {
+      ...(options.apiKey && { "x-api-key": options.apiKey }),
+      ...(options.namespace && { "x-corvo-namespace": options.namespace }),
+    },
   };
   const health = await fetchText(`${target.url}/healthz`).catch((cause: Error) => {
     throw new Error(`cannot reach ${target.url}: ${cause.message}`);
@@ -128,10 +135,10 @@ export async function bench(options: BenchOptions): Promise<BenchReport> {
 async function namespacesToLoad(
   target: Target,
   status: ClusterStatus | undefined,
-  { print }: BenchOptions,
+  { namespace, print }: BenchOptions,
 ): Promise<Target[]> {
   const shards = status?.shards ?? 1;
-  if (shards <= 1) return [target];
+  if (shards <= 1 || namespace !== "") return [target];
   if (!status?.groups?.length) {
     print(
       `Only one of the ${shards} shards gets load: that of your key's namespace. An admin's key loads all of them.`,
@@ -153,6 +160,7 @@ async function once(
   const load: StreamLoad = {
     jobs: options.jobs,
     ms: Number.POSITIVE_INFINITY,
+    stallMs: options.stallMs + options.workDurationMs * Math.max(options.fetchBatchSize, options.ackBatchSize),
     streams: options.concurrency,
     streamsPerConnection: 200,
     queue: options.queue,
@@ -178,11 +186,11 @@ async function once(
     divided(protocol === "rpc" ? streamLoad : restBatchLoad, targets, queues(options), of);
   if (options.combined) {
     report.combined = await phase(target, options, `${protocol} combined`, async () => {
-      const [, worked] = await Promise.all([
+      const [added, worked] = await Promise.all([
         runLoad(adding),
         runLoad({ ...working, fetch: Math.max(options.fetchBatchSize, options.ackBatchSize) }),
       ]);
-      return worked;
+      return { ...worked, firstError: added.firstError ?? worked.firstError };
     });
     return report.combined;
   }
@@ -266,7 +274,7 @@ async function phase(
   if (report.server_gc_p99_us !== undefined) options.print(`  srv gc99: ${report.server_gc_p99_us / 1000} ms`);
   if (measured.completed < options.jobs)
     throw new Error(
-      `${name}: ${measured.completed} of ${options.jobs} jobs were confirmed${measured.firstError ? `; first error: ${measured.firstError}` : ""}`,
+      `${name}: ${measured.completed} of ${options.jobs} jobs were confirmed; ${measured.firstError ? `first error: ${measured.firstError}` : "check that the queue is not paused or limited"}`,
     );
   return report;
 }

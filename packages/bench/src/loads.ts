@@ -42,6 +42,8 @@ export interface Target {
 export interface Bounds {
   jobs: number;
   ms: number;
+  /** If set, the load also stops when the server has confirmed no job for this long. */
+  stallMs?: number;
 }
 
 /** The counters of a running load. */
@@ -56,19 +58,23 @@ export class Run {
   };
   started = 0;
   private readonly startMs = performance.now();
+  private confirmedMs = this.startMs;
   constructor(readonly bounds: Bounds) {}
   /** Reserves up to `count` of the remaining jobs. 0: the load is done. */
   take(count: number): number {
-    if (performance.now() - this.startMs >= this.bounds.ms) return 0;
+    if (this.over) return 0;
     const granted = Math.min(count, this.bounds.jobs - this.started);
     this.started += granted;
     return granted;
   }
   get over(): boolean {
-    return performance.now() - this.startMs >= this.bounds.ms;
+    const nowMs = performance.now();
+    const { ms, stallMs = Number.POSITIVE_INFINITY } = this.bounds;
+    return nowMs - this.startMs >= ms || nowMs - this.confirmedMs >= stallMs;
   }
   done(jobs: number, us: number): void {
     if (jobs <= 0) return;
+    if (this.bounds.stallMs !== undefined) this.confirmedMs = performance.now();
     this.result.completed += jobs;
     this.result.latencies.add(us, jobs);
   }

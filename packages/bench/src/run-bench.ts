@@ -9,6 +9,8 @@ Usage: corvo bench [options]
 Options:
   --server URL             server URL (env: CORVO_SERVER; default: http://localhost:8080)
   --api-key KEY            API key to authenticate with (env: CORVO_API_KEY)
+  -n, --namespace NAME     namespace to use (env: CORVO_NAMESPACE; default: the API key's namespace)
+  --context NAME           saved connection settings to use (env: CORVO_CONTEXT; default: the current context)
   --protocol P             rpc (streaming), http (REST) or matrix (both) (default: rpc)
   --jobs N                 number of jobs to enqueue and process (default: 10000)
   --concurrency N          number of producers, and of streams per worker (default: 10)
@@ -27,6 +29,7 @@ Options:
   --save FILE              save the report as JSON
   --compare FILE           compare the results with a saved report
   --with FILE              with --compare, use this saved report instead of running the benchmark
+  -y, --yes                allow a context that is marked as production
   -o, --output json        print the report as JSON, and send the readable summary to standard error
 
 Examples:
@@ -40,9 +43,12 @@ describe the server: its CPU use, its memory, and the 99th percentile of its gar
 
 In a cluster, the load goes to the leader, whichever node you name. If the server has several shards and you are an
 admin, the load is divided among the namespaces bench-0, bench-1 and so on, one in each shard. They remain afterwards.
+With --namespace, only that namespace gets load. The benchmark fails if the server confirms no job for 10 seconds.
 
 To compare Corvo with other job queues, run npm run bench in a checkout.
 `;
+
+type Options = BenchOptions & { json: boolean };
 
 /** Where the benchmark prints. */
 export interface Output {
@@ -56,15 +62,15 @@ const processOutput: Output = {
 };
 
 /** Runs `corvo bench`. The exit code is 0 if every job was confirmed, 2 for invalid flags, and 1 otherwise. */
-export async function runBench(argv: readonly string[], output = processOutput): Promise<number> {
-  let options: BenchOptions & { json: boolean };
+export async function runBench(argv: readonly string[], output = processOutput, stallMs = 10_000): Promise<number> {
+  let options: Options;
   try {
     const read = readOptions(argv, output);
     if (!read) {
       output.stdout(help);
       return 0;
     }
-    options = read;
+    options = { ...read, stallMs };
   } catch (cause) {
     output.stderr(`error: ${(cause as Error).message}\nhint:  corvo bench --help\n`);
     return 2;
@@ -86,7 +92,7 @@ export async function runBench(argv: readonly string[], output = processOutput):
 /** In Corvo 0.3, these flags are empty by default. */
 const mayBeEmpty = ["api-key", "preset", "save", "compare"];
 
-function readOptions(argv: readonly string[], output: Output): (BenchOptions & { json: boolean }) | undefined {
+function readOptions(argv: readonly string[], output: Output): Omit<Options, "stallMs"> | undefined {
   const text = { type: "string" } as const;
   const yes = { type: "boolean" } as const;
   const { values } = parseArgs({
@@ -94,6 +100,10 @@ function readOptions(argv: readonly string[], output: Output): (BenchOptions & {
     options: {
       server: text,
       "api-key": text,
+      namespace: { ...text, short: "n" },
+      // The command line has already applied these two.
+      context: text,
+      yes: { ...yes, short: "y" },
       protocol: text,
       jobs: text,
       concurrency: text,
@@ -127,6 +137,7 @@ function readOptions(argv: readonly string[], output: Output): (BenchOptions & {
   return {
     server: values.server ?? process.env.CORVO_SERVER ?? "http://localhost:8080",
     apiKey: values["api-key"] ?? process.env.CORVO_API_KEY ?? "",
+    namespace: values.namespace ?? process.env.CORVO_NAMESPACE ?? "",
     protocol: oneOf("protocol", values.protocol ?? "rpc", ["rpc", "http", "matrix"] as const),
     jobs: whole("jobs", values.jobs, base.jobs ?? 10_000, 1, 1e9),
     concurrency: whole("concurrency", values.concurrency, base.concurrency ?? 10, 1, 4096),
