@@ -115,10 +115,10 @@ export const jobs: readonly CliRow[] = [
     cases: [done("delete {id}", aJob, "Job deleted"), { line: `delete ${ghost}`, code: 3, err: /not found/ }],
   },
   {
-    command: "fetch, ack, fail",
+    command: "job fetch, ack, fail",
     cases: [
-      { line: "fetch {queue} -o name | corvo ack -", given: aJob, out: /^Job \{id\} completed\n$/ },
-      { line: 'fail {id} "boom"', given: aFetchedJob, out: /^Job \{id\}: retrying/ },
+      { line: "job fetch {queue} -o name | corvo job ack -", given: aJob, out: /^Job \{id\} completed\n$/ },
+      { line: 'job fail {id} "boom"', given: aFetchedJob, out: /^Job \{id\}: retrying/ },
     ],
   },
   {

@@ -77,31 +77,31 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "release <job-id>",
+    command: "job release <job-id>",
     cases: [
-      { line: "release {id}", given: aFetchedJob, out: "Job {id} released\n" },
-      { line: "release {id} --cancel", given: aFetchedJob, out: "Job {id} cancelled\n" },
+      { line: "job release {id}", given: aFetchedJob, out: "Job {id} released\n" },
+      { line: "job release {id} --cancel", given: aFetchedJob, out: "Job {id} cancelled\n" },
     ],
   },
   {
-    command: "step <job-id>",
+    command: "job step <job-id>",
     cases: [
       {
-        line: `step {id} --result '{"n":1}' --job '{"queue":"{queue}.b"}'`,
+        line: `job step {id} --result '{"n":1}' --job '{"queue":"{queue}.b"}'`,
         given: aFetchedJob,
         out: /^Job \{id\}: completed; added job_\S+\n$/,
       },
     ],
   },
   {
-    command: "depth <queue> <max>",
-    cases: [{ line: "depth {queue} 5", given: aQueue, out: "Queue {queue}: at most 5 waiting jobs\n" }],
+    command: "queue set-depth <queue> <max>",
+    cases: [{ line: "queue set-depth {queue} 5", given: aQueue, out: "Queue {queue}: at most 5 waiting jobs\n" }],
   },
   {
-    command: "deps, children",
+    command: "job dependencies, children",
     cases: [
-      { line: "deps {id}", given: aJob, out: /./ },
-      { line: "children {id}", given: aJob, out: /^0 children: / },
+      { line: "job dependencies {id}", given: aJob, out: /./ },
+      { line: "job children {id}", given: aJob, out: /^0 children: / },
     ],
   },
   {
@@ -126,18 +126,18 @@ export const more: readonly CliRow[] = [
       { line: "chain list -o json", given: aChain, json: anything },
     ],
   },
-  { command: "schedules", cases: [{ line: "schedules -o json", given: aSchedule, json: anything }] },
+  { command: "schedule list", cases: [{ line: "schedule list -o json", given: aSchedule, json: anything }] },
   {
-    command: "schedule create, show, next",
+    command: "schedule set, show, next",
     cases: [
       {
-        line: "schedule create {queue} '@every 5m' {queue}",
+        line: "schedule set {queue} '@every 5m' {queue}",
         given: aQueue,
         out: "Schedule {queue} created: @every 5m\n",
       },
       { line: "schedule show {queue} -o json", given: aSchedule, json: { name: "{queue}" } },
       { line: "schedule next '0 9 * * *' --timezone Europe/Madrid --count 2", out: /^(\S+Z\n){2}$/ },
-      { line: "schedule create {queue} '61 * * * *' {queue}", given: aQueue, code: 2, err: /invalid cron/ },
+      { line: "schedule set {queue} '61 * * * *' {queue}", given: aQueue, code: 2, err: /invalid cron/ },
     ],
   },
   {
@@ -153,10 +153,14 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "steps, signal, logs",
+    command: "job steps, signal, logs",
     cases: [
-      { line: "steps {id}", given: aJob, out: "No steps\n" },
-      { line: "signal {id} paid", given: aJob, out: "Signal paid sent to {id}, and kept until a step waits for it\n" },
+      { line: "job steps {id}", given: aJob, out: "No steps\n" },
+      {
+        line: "job signal {id} paid",
+        given: aJob,
+        out: "Signal paid sent to {id}, and kept until a step waits for it\n",
+      },
       { line: "cancel {id} -o name | corvo logs -", given: aJob, out: /The job is cancelled/ },
     ],
   },
@@ -181,7 +185,7 @@ export const more: readonly CliRow[] = [
       { line: "schedule delete {queue}", given: aSchedule, out: "Schedule {queue} deleted\n" },
     ],
   },
-  { command: "errors", cases: [{ line: "errors", given: failed, out: /^GROUP +QUEUE +FAILURES/ }] },
+  { command: "error list", cases: [{ line: "error list", given: failed, out: /^GROUP +QUEUE +FAILURES/ }] },
   {
     command: "error resolve, mute, open, note",
     cases: [
@@ -192,19 +196,19 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "operations; op items, watch, cancel",
+    command: "operation list, items, watch, cancel",
     cases: [
-      { line: "operations -o json", json: anything },
-      { line: "op items bulk_0_0", code: 3, err: /not found/ },
-      { line: "op watch bulk_0_0", code: 3, err: /not found/ },
-      { line: "op cancel bulk_0_0", code: 3, err: /not found/ },
+      { line: "operation list -o json", json: anything },
+      { line: "operation items bulk_0_0", code: 3, err: /not found/ },
+      { line: "operation watch bulk_0_0", code: 3, err: /not found/ },
+      { line: "operation cancel bulk_0_0", code: 3, err: /not found/ },
     ],
   },
   {
-    command: "tail",
+    command: "event tail",
     cases: [
       {
-        line: "tail --queue {queue} --type enqueued --after 0 --limit 1 -o json",
+        line: "event tail --queue {queue} --type enqueued --after 0 --limit 1 -o json",
         given: aJob,
         json: { type: "enqueued" },
       },
@@ -246,38 +250,38 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "keys create, revoke, roles, assign, unassign",
+    command: "key create, revoke, roles, assign, unassign",
     cases: [
-      { line: "keys create x --role admin --dry-run", out: /would succeed; nothing was changed/ },
-      { line: "keys create x --role opertor", code: 2, err: /did you mean operator\?/ },
-      { line: "keys revoke nobody -y", code: 3, err: /there is no key with the name/ },
-      { line: "keys roles nobody", code: 3, err: /there is no key with the name/ },
-      { line: "keys assign nobody operator", code: 3, err: /there is no key with the name/ },
-      { line: "keys unassign nobody operator", code: 3, err: /there is no key with the name/ },
+      { line: "key create x --role admin --dry-run", out: /would succeed; nothing was changed/ },
+      { line: "key create x --role opertor", code: 2, err: /did you mean operator\?/ },
+      { line: "key revoke nobody -y", code: 3, err: /there is no key with the name/ },
+      { line: "key roles nobody", code: 3, err: /there is no key with the name/ },
+      { line: "key assign nobody operator", code: 3, err: /there is no key with the name/ },
+      { line: "key unassign nobody operator", code: 3, err: /there is no key with the name/ },
     ],
   },
   {
-    command: "roles set, delete",
+    command: "role set, delete",
     cases: [
-      { line: "roles set pauser --allow queues:pause+resume", out: "Role pauser set\n", err: /^$/ },
+      { line: "role set pauser --allow queues:pause+resume", out: "Role pauser set\n", err: /^$/ },
       {
-        line: "roles set slip --allow queue:pause",
+        line: "role set slip --allow queue:pause",
         out: "Role slip set\n",
         err: /^note: no API method uses the permission queue:pause/,
       },
-      { line: "roles delete slip", out: /./ },
+      { line: "role delete slip", out: /./ },
     ],
   },
   {
-    command: "namespaces create, limit, delete",
+    command: "namespace create, rate-limit, delete",
     cases: [
       {
-        line: "namespaces create {queue}",
+        line: "namespace create {queue}",
         given: async (world) => ({ queue: world.queue().replaceAll(".", "-") }),
         out: "Namespace {queue} created\n",
       },
-      { line: "namespaces limit {name} --write-rps 5", given: aNamespace, out: "Limits of {name} updated\n" },
-      { line: "namespaces delete {name}", given: aNamespace, out: "Namespace {name} deleted\n" },
+      { line: "namespace rate-limit {name} --write-rps 5", given: aNamespace, out: "Limits of {name} updated\n" },
+      { line: "namespace delete {name}", given: aNamespace, out: "Namespace {name} deleted\n" },
     ],
   },
   {
@@ -291,28 +295,28 @@ export const more: readonly CliRow[] = [
   },
   { command: "doctor", cases: [{ line: "doctor -o json", around: wellMachine, json: { findings: anything } }] },
   {
-    command: "purge",
+    command: "job purge",
     cases: [
       {
-        line: "purge",
+        line: "job purge",
         out: "Finished jobs purged: 0 (0 completed, 0 dead, 0 cancelled)\n",
         err: /corvo retention set/,
       },
-      { line: "purge --older-than 0s", code: 2, err: /Delete all finished jobs.*\n.*pass --yes/ },
+      { line: "job purge --older-than 0s", code: 2, err: /Delete all finished jobs.*\n.*pass --yes/ },
       {
-        line: "purge --older-than 24h --dry-run",
+        line: "job purge --older-than 24h --dry-run",
         out: "would purge 0 completed, 0 dead and 0 cancelled jobs; nothing was changed (dry run)\n",
       },
     ],
   },
   {
-    command: "backup, restore, undelete, verify",
+    command: "backup create, list; restore, undelete, verify",
     cases: [
-      { line: "backup b.backup -o name", out: "b.backup\n" },
+      { line: "backup create b.backup -o name", out: "b.backup\n" },
       { line: "undelete nowhere.backup", code: 3, err: /there is no file nowhere\.backup/ },
       { line: "restore nowhere.backup", code: 3, err: /there is no file nowhere\.backup/ },
       {
-        line: "backups s3://acme/corvo",
+        line: "backup list s3://acme/corvo",
         // The compiler treats a class in the sources and the same class in the build as different types.
         around: { load: { backups: () => import("../../server/src/index.js") as never } },
         code: 2,
@@ -327,9 +331,9 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "limits; limit set, show, keys, list, pause, resume, delete",
+    command: "limit list, set, show, keys, pause, resume, delete",
     cases: [
-      { line: "limits", given: aLimit, out: /^LIMIT +CONCURRENCY +RATE +IN USE +PENDING/ },
+      { line: "limit list", given: aLimit, out: /^LIMIT +CONCURRENCY +RATE +IN USE +PENDING/ },
       { line: "limit list -o name", given: aLimit, out: /^\{queue\}$/m },
       {
         line: "limit set {queue} --key acme --concurrency 20",
@@ -345,27 +349,27 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "workflows",
-    cases: [{ line: "workflows --queue {queue}", given: aLimit, out: /No jobs are waiting at a step/ }],
+    command: "job waiting-steps",
+    cases: [{ line: "job waiting-steps --queue {queue}", given: aLimit, out: /No jobs are waiting at a step/ }],
   },
   {
-    command: "groups, weight, group-depth, ageing, demand",
+    command: "group list, set-weight, set-depth; queue set-ageing, demand",
     cases: [
-      { line: "groups {queue}", given: aLimit, out: /^acme +1 +1 +0 +1$/m },
-      { line: "weight {queue} acme 3", given: aLimit, out: "Queue {queue}: group acme has weight 3\n" },
-      { line: "group-depth {queue} none", given: aLimit, out: "Queue {queue}: no limit on the size of a group\n" },
-      { line: "ageing {queue} 30s", given: aLimit, out: /one priority level for every 30s/ },
-      { line: "ageing {queue} none", given: aLimit, out: "Queue {queue}: no priority ageing\n" },
-      { line: "demand {queue}", given: aLimit, out: "Demand: 1 (0 running, 1 could start now)\n" },
+      { line: "group list {queue}", given: aLimit, out: /^acme +1 +1 +0 +1$/m },
+      { line: "group set-weight {queue} acme 3", given: aLimit, out: "Queue {queue}: group acme has weight 3\n" },
+      { line: "group set-depth {queue} none", given: aLimit, out: "Queue {queue}: no limit on the size of a group\n" },
+      { line: "queue set-ageing {queue} 30s", given: aLimit, out: /one priority level for every 30s/ },
+      { line: "queue set-ageing {queue} none", given: aLimit, out: "Queue {queue}: no priority ageing\n" },
+      { line: "queue demand {queue}", given: aLimit, out: "Demand: 1 (0 running, 1 could start now)\n" },
     ],
   },
   {
-    command: "retention show, set, reset; text-index",
+    command: "retention show, set, reset; queue set-text-index",
     cases: [
       { line: "retention show {queue}", given: aLimit, out: /^Keep dead jobs: +7d \(server default\)$/m },
       { line: "retention set {queue} --dead 30d", given: aLimit, out: "Retention of queue {queue}: dead 30d\n" },
       { line: "retention reset {queue}", given: aLimit, out: "Retention of queue {queue}: the server's defaults\n" },
-      { line: "text-index {queue} on", given: aLimit, out: "Queue {queue}: text index on\n" },
+      { line: "queue set-text-index {queue} on", given: aLimit, out: "Queue {queue}: text index on\n" },
     ],
   },
   {
@@ -384,11 +388,11 @@ export const more: readonly CliRow[] = [
   },
   { command: "bench", cases: [{ line: "bench --help", around: { load: { bench: () => import("@corvo/bench") } } }] },
   {
-    command: "context add, use, remove",
+    command: "context set, use, delete",
     cases: [
-      { line: "context add prod --servers https://corvo.example.com", around: contexts, out: "Context prod saved\n" },
+      { line: "context set prod --servers https://corvo.example.com", around: contexts, out: "Context prod saved\n" },
       { line: "context use nowhere", around: contexts, code: 3, err: /nowhere/ },
-      { line: "context remove nowhere", around: contexts, code: 3, err: /nowhere/ },
+      { line: "context delete nowhere", around: contexts, code: 3, err: /nowhere/ },
     ],
   },
 ];

@@ -36,10 +36,10 @@ const queues: readonly CliRow[] = [
     ],
   },
   {
-    command: "concurrency, throttle",
+    command: "queue set-concurrency, set-throttle",
     cases: [
-      { line: "concurrency {queue} 3", given: aQueue, out: /at most 3/ },
-      { line: "throttle {queue} 5 1s", given: aQueue, out: /at most 5/ },
+      { line: "queue set-concurrency {queue} 3", given: aQueue, out: /at most 3/ },
+      { line: "queue set-throttle {queue} 5 1s", given: aQueue, out: /at most 5/ },
     ],
   },
 ];
@@ -283,8 +283,11 @@ const ours: readonly CliRow[] = [
       { line: "worker resume w1", out: "Worker w1 can fetch jobs again\n" },
     ],
   },
-  { command: "op …", cases: [{ line: "op show bulk_0_0", code: 3, err: /not found/ }] },
-  { command: "events, tail", cases: [{ line: "events -o json", given: aJob, json: { events: anything } }] },
+  { command: "operation …", cases: [{ line: "operation show bulk_0_0", code: 3, err: /not found/ }] },
+  {
+    command: "event list, event tail",
+    cases: [{ line: "event list -o json", given: aJob, json: { events: anything } }],
+  },
   { command: "webhook …", cases: [{ line: "webhook list -o json", json: anything }] },
   { command: "key …", cases: [{ line: "key list -o json", json: anything }] },
   { command: "role …", cases: [{ line: "role list -o json", json: anything }] },
@@ -315,7 +318,7 @@ const ours: readonly CliRow[] = [
   {
     command: "help",
     cases: [
-      { line: "--help", out: /^Corvo is a durable job queue\..*\nGet started.*\nUsage: corvo <command>/s },
+      { line: "--help", out: /^Corvo is a durable job queue\..*\nUsage: corvo <command>.*\nGet started/s },
       { line: "help enqueue", out: /^Add a job to a queue\..*\nUsage: corvo enqueue.*\nExamples:/s },
     ],
   },

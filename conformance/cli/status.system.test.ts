@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { commands } from "../../packages/cli/src/commands/index.js";
 import { declaredCommands } from "../../packages/cli/src/commands/rpc-command.js";
-import { type AnyCommand, isGroup } from "../../packages/cli/src/core/command.js";
+import { leaves } from "../../packages/cli/src/core/command.js";
 import { type Outcome, runCli, shellWords } from "../../packages/cli/test/support/run-cli.js";
 import { serve, type TestServer } from "../../server/test/harness.js";
 import type { Values, World } from "../rest/row.js";
@@ -45,13 +45,8 @@ test("every command has a row, unless a proto declares it", () => {
   const lines = cliSections.flatMap(({ rows }) =>
     rows.flatMap(({ cases }) => cases.flatMap(({ line }) => line.split(" | corvo "))),
   );
-  const names = (group: AnyCommand): string[] => [group.name, ...(group.aliases ?? [])];
-  const without = commands
-    .flatMap((command) =>
-      isGroup(command)
-        ? command.subcommands.map((one) => names(command).map((name) => `${name} ${one.name}`))
-        : [names(command)],
-    )
+  const without = leaves(commands)
+    .map(({ path, spec }) => [path.join(" "), spec.shortName, spec.legacyName].filter((way) => way !== undefined))
     .filter((ways) => !declaredCommands.some(({ path }) => ways.includes(path.join(" "))))
     .filter((ways) => !lines.some((line) => ways.some((way) => `${line} `.startsWith(`${way} `))));
   expect(without.map(([way]) => `corvo ${way}`)).toEqual([]);

@@ -30,7 +30,10 @@ it("the chart's probes and its backup job work with mutual TLS", async (context)
   expect(await withoutCertificate(`https://${addressOf(0)}:${http}`)).toBeUndefined();
   expect(await withoutCertificate(`http://${addressOf(0)}:${health}`)).toMatchObject({ status: 404 });
 
-  const backup = cluster.run({ ...backupJob(), args: ["backup", join(temporaryDirectory(), "corvo.backup")] });
+  const backup = cluster.run({
+    ...backupJob(),
+    args: ["backup", "create", join(temporaryDirectory(), "corvo.backup")],
+  });
   expect(await backup.exit).toBe(0);
 
   // Neither a node without a majority nor one that is still joining may get requests or be restarted.

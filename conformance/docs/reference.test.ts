@@ -5,7 +5,7 @@ import * as rules from "@corvo/gen/corvo/field-rules.js";
 import { expect, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { commands, headings } from "../../packages/cli/src/commands/index.js";
-import { leaves } from "../../packages/cli/src/core/command.js";
+import { type AnyCommand, isGroup, leaves, taughtName } from "../../packages/cli/src/core/command.js";
 import { helpTopics } from "../../packages/cli/src/help-topics.js";
 import { runCli } from "../../packages/cli/test/support/run-cli.js";
 import { limits } from "../../packages/protocol/src/limits.js";
@@ -31,11 +31,11 @@ function docComments(path: string): Map<string, string> {
 const fenced = (language: string, text: string): string => `\`\`\`${language}\n${text.trimEnd()}\n\`\`\``;
 
 test("the command line's reference is up to date", async () => {
-  const commandSections = (heading: string): string[] =>
-    leaves(commands.filter((command) => command.heading === heading)).flatMap(({ path, spec }) => [
-      `### corvo ${path.join(" ")}`,
+  const commandSections = (command: AnyCommand): string[] =>
+    leaves([command]).flatMap(({ path, spec }) => [
+      `${isGroup(command) ? "####" : "###"} corvo ${taughtName({ path, spec })}`,
       prose(sentence(spec.summary)),
-      fenced("text", `corvo ${path.join(" ")} ${spec.usage ?? spec.args ?? ""}`),
+      fenced("text", `corvo ${taughtName({ path, spec })} ${spec.usage ?? spec.args ?? ""}`),
       spec.flags?.length
         ? table(
             ["Flag", "Description"],
@@ -45,13 +45,22 @@ test("the command line's reference is up to date", async () => {
       ...(spec.notes ?? []).map((note) => (/\n {2}/.test(note) ? fenced("text", note) : prose(note))),
       fenced("sh skip", spec.examples.join("\n")),
     ]);
+  const sections = (command: AnyCommand): string[] => [
+    ...(isGroup(command) ? [`### corvo ${command.name}`, prose(sentence(command.summary))] : []),
+    ...commandSections(command),
+  ];
   checkPage("cli", "packages/cli/src", [
     "# Command line",
     "The `corvo` command runs the server, and lets you work with jobs and queues from a terminal or a script. " +
       "Run `corvo COMMAND --help` to see the same information there. The flags of `corvo server` are listed under [Server configuration](configuration.md).",
     "## Overview",
     fenced("text", (await runCli(["--help"])).out),
-    ...headings.flatMap((heading) => [`## ${heading}`, ...commandSections(heading)]),
+    "Most commands are a noun and a verb, such as `corvo queue pause`. The most common ones have a short name, such as `corvo retry`, and also work after their noun. " +
+      "To authenticate, pass `--api-key`, set `CORVO_API_KEY` or run `corvo login`. Most commands that change data accept `--dry-run`. Durations need a unit, for example `500ms`, `30s`, `5m` or `2h`.",
+    ...headings.flatMap((heading) => [
+      `## ${heading}`,
+      ...commands.filter((one) => one.heading === heading).flatMap(sections),
+    ]),
     "## Help topics",
     ...Object.entries(helpTopics).flatMap(([topic, text]) => [`### corvo help ${topic}`, fenced("text", text)]),
   ]);

@@ -199,7 +199,10 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       const postgres = await run([corvo, "outbox", "status", "postgres://127.0.0.1:1/app"]);
       expect(postgres.stderr).toContain("ECONNREFUSED");
       const keys = { CORVO_BACKUP_KEY: "ab".repeat(32), AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "secret" };
-      const bucket = await run([corvo, "backups", "s3://acme", "--backup-endpoint", receiverUrl], { ...base, ...keys });
+      const bucket = await run([corvo, "backup", "list", "s3://acme", "--backup-endpoint", receiverUrl], {
+        ...base,
+        ...keys,
+      });
       expect(bucket.stderr).toContain("did not respond with a list of objects");
       server.child.kill();
       expect(await server.result).toMatchObject({ code: 0, stderr: "" });

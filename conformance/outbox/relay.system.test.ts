@@ -165,7 +165,7 @@ describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
   test("the rows of a full queue wait in order, and do not block the rows behind them", async () => {
     const db = await open();
     const [full, other] = [`${kind}.full`, `${kind}.other`];
-    await corvo("depth", full, "3");
+    await corvo("queue", "set-depth", full, "3");
     await db.insert(...jobs(full, 1200), ...jobs(other, 2));
     expect(await relayOnce(db, server)).toMatchObject({ code: 7, out: expect.stringContaining("Rows sent: 5.") });
     expect(await payloads(other)).toEqual([0, 1]);
@@ -177,7 +177,7 @@ describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
     await db.insert({ queue: other, payload: 2 });
     await expect.poll(() => payloads(other)).toEqual([2]);
     expect(await db.errors()).toEqual(Array(1197).fill(null));
-    await corvo("depth", full, "none");
+    await corvo("queue", "set-depth", full, "none");
     await expect.poll(db.errors).toEqual([]);
     expect(await payloads(full)).toEqual(numbers(1200));
     expect(await relay.stop()).toMatchObject({ code: 0, out: "Rows sent: 1198. Rows marked with an error: 0.\n" });
@@ -187,7 +187,7 @@ describe.each(["postgres", "sqlite"] as const)("with %s", (kind) => {
     const db = await open();
     const queue = `${kind}.groups`;
     const sequence = { key: "order" };
-    await corvo("group-depth", queue, "1");
+    await corvo("group", "set-depth", queue, "1");
     const flows = [{ group: "big" }, { group: "big", sequence }, { group: "small" }, { sequence }, undefined];
     await db.insert(...flows.map((flow, payload) => ({ queue, payload, flow })));
     const { code, err } = await relayOnce(db, server);

@@ -1963,7 +1963,7 @@ type WebhookOptions struct {
 	ID string
 
 	// Events is the event types to send, such as `completed` or `dead`. The default is `*`, which means all types.
-	// The list can have at most 64 items.
+	// An unknown type is rejected. The list can have at most 64 items.
 	Events []string
 
 	// Secret is a secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send an empty

@@ -131,7 +131,7 @@ func WithSignals(on bool) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.signals = on })
 }
 
-// WithWorkerID sets the worker's name in the dashboard and in "corvo workers", 1 to 255 bytes. Default: host:pid.
+// WithWorkerID sets the worker's name in the dashboard and in "corvo worker list", 1 to 255 bytes. Default: host:pid.
 func WithWorkerID(id string) WorkerOption {
 	mustBeWithin("the length of the ID in WithWorkerID", len(id), 1, 255)
 	return workerOption(func(o *workerOptions) { o.workerID = id })

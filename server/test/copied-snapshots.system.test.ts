@@ -77,7 +77,7 @@ it("copies for several shards are refused, and stay as they are", async () => {
   const { dir, names } = await copies();
   const root = temporaryDirectory();
   for (const shard of ["shard-00", "shard-01"]) cpSync(dir, join(root, shard), { recursive: true });
-  await expect(serve({ ...flags, "raft-shards": "2" }, root)).rejects.toThrow("corvo backup");
+  await expect(serve({ ...flags, "raft-shards": "2" }, root)).rejects.toThrow("corvo backup create");
   expect(snapshotsIn(join(root, "shard-00/snapshots"))).toEqual(names);
 });
 

@@ -45,7 +45,7 @@ const disks = [
 ];
 
 const remedies = [
-  "corvo purge",
+  "corvo job purge",
   "a shorter retention",
   "deleting the queue",
   "a retention for the queue",
@@ -164,8 +164,8 @@ async function fillAndRecover(
   expect(queues.reduce((sum, { completed }) => sum + completed, 0)).toBe(added);
 
   if (remedy === "a shorter retention") await restart({ retention: "1s" });
-  else if (remedy === "corvo purge") {
-    const purge = ["purge", "--older-than", "0s", "--yes", "--server", started.at(-1)!.url];
+  else if (remedy === "corvo job purge") {
+    const purge = ["job", "purge", "--older-than", "0s", "--yes", "--server", started.at(-1)!.url];
     expect((await promisify(execFile)(process.execPath, [...corvoArgs, ...purge])).stdout).toContain(
       `purged: ${added} `,
     );

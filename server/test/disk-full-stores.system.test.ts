@@ -159,13 +159,13 @@ it.skipIf(!possible)(
     const small = join(home, "small");
     mountDisk(small, 1024);
     const url = source.url;
-    expect(await corvo("backup", join(small, "one.backup"), "--server", url)).toMatchObject({
+    expect(await corvo("backup", "create", join(small, "one.backup"), "--server", url)).toMatchObject({
       code: 1,
       err: expect.stringMatching(/cannot be written: ENOSPC/),
     });
     expect(readdirSync(small)).toEqual([]);
     const backup = join(home, "one.backup");
-    expect((await corvo("backup", backup, "--server", url)).code).toBe(0);
+    expect((await corvo("backup", "create", backup, "--server", url)).code).toBe(0);
     const offline = await corvo("restore", backup, "--data-dir", join(small, "data"));
     expect(offline.code).not.toBe(0);
     expect(offline.err).toMatch(/^error: .*(ENOSPC|not enough disk space|full)/);

@@ -34,7 +34,7 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
     await server.rest.post("queues/mail/pause");
     const paused = await explain(first);
     expect(codes(paused)).toEqual(["queue_paused", "no_worker"]);
-    expect(paused.reasons[0]).toMatchObject({ remedy: "corvo resume mail", at: expect.stringMatching(/Z$/) });
+    expect(paused.reasons[0]).toMatchObject({ remedy: "corvo queue resume mail", at: expect.stringMatching(/Z$/) });
     await server.rest.post("queues/mail/resume");
     await server.rest.post("queues/mail/concurrency", { max: 1 });
     const taken = await server.rest.take("mail");
@@ -47,7 +47,7 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
         workers: ["w1"],
         limit: 1,
         current: 1,
-        remedy: "corvo concurrency mail 2",
+        remedy: "corvo queue set-concurrency mail 2",
       },
     ]);
     expect((await explain(first)).reasons[0]).toMatchObject({
@@ -140,9 +140,9 @@ describe("GET /api/v1/jobs/{id}/explain", () => {
 });
 
 it.each([
-  ["it's; $(id)", `corvo resume 'it'\\''s; $(id)'`],
-  ["x\\'; id; #", String.raw`corvo resume 'x'\\''\''; id; #'`],
-  ["--server=evil", "corvo resume -- '--server=evil'"],
+  ["it's; $(id)", `corvo queue resume 'it'\\''s; $(id)'`],
+  ["x\\'; id; #", String.raw`corvo queue resume 'x'\\''\''; id; #'`],
+  ["--server=evil", "corvo queue resume -- '--server=evil'"],
   ["a\u0003id", ""],
 ])("the remedy for the queue %j runs nothing else", async (queue, remedy) => {
   const id = await server.rest.add(queue);

@@ -93,7 +93,7 @@ export const planStore: readonly GuideSection[] = [
           expect.stringMatching(/^job_/),
           expect.stringMatching(/^batch_/),
         ]);
-        const schedule = await reader.type(`corvo schedule create ${queue} '0 0 * * *' ${queue} -o json`);
+        const schedule = await reader.type(`corvo schedule set ${queue} '0 0 * * *' ${queue} -o json`);
         expect(schedule).toMatch(/"sched_\w+"/);
       }),
     ],

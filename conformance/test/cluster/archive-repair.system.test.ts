@@ -145,6 +145,6 @@ test("a node rejoins with the last copy of a record, while the other nodes have 
   const named = new RegExp(`without any intact copy.*${lost.slice(-10)}`, "s");
   const doctor = await corvo(["doctor", "--server", leader.url]);
   expect([doctor.code, JSON.stringify(doctor)]).toEqual([1, expect.stringMatching(named)]);
-  const backup = await corvo(["backup", join(leader.folder, "backup"), "--server", leader.url]);
+  const backup = await corvo(["backup", "create", join(leader.folder, "backup"), "--server", leader.url]);
   expect([backup.code, JSON.stringify(backup)]).toEqual([0, expect.stringContaining(lost.slice(-10))]);
 });

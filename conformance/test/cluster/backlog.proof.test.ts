@@ -41,7 +41,7 @@ test("new nodes catch up with a large backlog, a damaged payload is repaired, an
 
   const home = temporaryDirectory();
   const [backup, dir] = [join(home, "backlog.backup"), join(home, "data")];
-  expect(await corvo(["backup", backup, "--server", third.url])).toMatchObject({ code: 0 });
+  expect(await corvo(["backup", "create", backup, "--server", third.url])).toMatchObject({ code: 0 });
   await Promise.all(nodes.map((node) => node.kill()));
   await verified(backup);
   expect(await corvo(["restore", backup, "--data-dir", dir])).toMatchObject({ code: 0 });

@@ -127,7 +127,7 @@ test("a single server outlasts an outage of the bucket and the loss of its direc
   await node.start();
   for (const id of ids) expect((await node.rest.job(id)).state).toBe("pending");
   await node.kill();
-  expect(await corvo("backups", url)).toMatch(/^0 TIMELINE.*\n +1 .* stopped .*\n +2 .* open .*\n$/);
+  expect(await corvo("backup", "list", url)).toMatch(/^0 TIMELINE.*\n +1 .* stopped .*\n +2 .* open .*\n$/);
   expect(await corvo("verify", url)).toContain(`0 intact  ${ids.length} live`);
 
   const store = storeAt(url);

@@ -63,9 +63,9 @@ test("a node without a majority makes a backup only if it may be stale, and does
   const [lone, ...others] = await clusterWith("--raft-shards 2");
   await Promise.all(others.map((node) => node.kill()));
   const file = join(lone.folder, "corvo.backup");
-  await expect(corvo(lone, "backup", file)).rejects.toThrow("run corvo backup --allow-stale");
+  await expect(corvo(lone, "backup", "create", file)).rejects.toThrow("run corvo backup create --allow-stale");
   expect(existsSync(file)).toBe(false);
-  expect((await corvo(lone, "backup", file, "--allow-stale")).stderr).toContain("may be out of date");
+  expect((await corvo(lone, "backup", "create", file, "--allow-stale")).stderr).toContain("may be out of date");
   expect(existsSync(file)).toBe(true);
   expect((await statusAt(lone)).backup_at).toBeUndefined();
   await lone.kill();

@@ -25,7 +25,7 @@ beforeAll(async () => {
       const { job_id, fence } = (await rest.post("fetch", { queues: ["q"], worker_id: "w", timeout: 30 })).json;
       await rest.post(`ack/${job_id}`, { fence });
     }
-    expect(await corvo(["backup", backup, "--server", url])).toMatchObject({ code: 0 });
+    expect(await corvo(["backup", "create", backup, "--server", url])).toMatchObject({ code: 0 });
     return all;
   });
 });
@@ -106,7 +106,7 @@ test("a backup whose server dies in the middle fails, and leaves no file", async
   const folder = temporaryDirectory();
   for (const piece of scaled([3], [1, 3])) {
     await killedAt("backup-piece", piece, source, flags, async ({ server }) => {
-      const told = await corvo(["backup", join(folder, "broken.backup"), "--server", server.url]);
+      const told = await corvo(["backup", "create", join(folder, "broken.backup"), "--server", server.url]);
       expect(told.code).not.toBe(0);
       expect(told.err).toContain("error:");
     });
@@ -127,7 +127,14 @@ test("a backup whose own process dies in the middle leaves nothing under its nam
   const path = join(folder, "killed.backup");
   const incoming = `${path}.incoming`;
   const watcher = watch(folder);
-  const child = spawn(process.execPath, [...corvoArgs, "backup", path, "--server", `http://127.0.0.1:${port}`]);
+  const child = spawn(process.execPath, [
+    ...corvoArgs,
+    "backup",
+    "create",
+    path,
+    "--server",
+    `http://127.0.0.1:${port}`,
+  ]);
   while (!existsSync(incoming) || statSync(incoming).size < 1_000_000) await once(watcher, "change");
   watcher.close();
   child.kill("SIGKILL");
@@ -141,8 +148,8 @@ test("a backup whose own process dies in the middle leaves nothing under its nam
   expect(existsSync(target)).toBe(false);
   // The same command again.
   await living(source, flags, async (server) => {
-    expect(await corvo(["backup", path, "--server", server.url])).toMatchObject({ code: 0 });
-    expect(await corvo(["backup", path, "--server", server.url])).toMatchObject({
+    expect(await corvo(["backup", "create", path, "--server", server.url])).toMatchObject({ code: 0 });
+    expect(await corvo(["backup", "create", path, "--server", server.url])).toMatchObject({
       code: 5,
       err: expect.stringContaining("already exists"),
     });

@@ -11,6 +11,8 @@ import {
   type FlagSpec,
   type Flags,
   isGroup,
+  leaves,
+  taughtName,
 } from "./core/command.js";
 import { chosenContext } from "./core/contexts.js";
 import { exitCodes, Failure, usageFailure } from "./core/failure.js";
@@ -18,6 +20,7 @@ import type { Io } from "./core/io.js";
 import { type CommonFlags, colorsFor, failureText, printFailure, Session } from "./core/session.js";
 import { helpTopics } from "./help-topics.js";
 import { rejectEmptyValues } from "./input/empty-values.js";
+import { overview, suggestCommand, suggestVerb } from "./overview.js";
 import { wrapParagraphs } from "./text/format.js";
 
 const common = "Common options:";
@@ -53,23 +56,10 @@ const listFlags = [
   ["--no-headers", "omit the table's header row"],
 ] as const;
 const dryRunFlag = ["--dry-run", "check whether the command would succeed, without changing anything"] as const;
-const introduction = `Corvo is a durable job queue. Use this command to run a server, to enqueue and inspect jobs, and to manage queues, workers and clusters.`;
-const gettingStarted = `Get started (run each command in its own terminal):
-  corvo dev                                 # start a temporary server
-  corvo run -q hello -- cat                 # start a worker that echoes jobs
-  corvo enqueue hello '{"n": 1}' --wait     # add a job and print its result
-`;
-const learnMore = `Commands connect to http://localhost:8080 unless you pass --server or set CORVO_SERVER. To authenticate, pass --api-key, set CORVO_API_KEY or run corvo login. Most commands that change data accept --dry-run.
-
-Durations need a unit, for example 500ms, 30s, 5m or 2h.`;
-const helpIndex = `Learn more:
-  corvo help <command>      options and examples for a command
-  corvo help output         output formats, such as -o json
-  corvo help filters        how to search for jobs
-  corvo help environment    environment variables
-  corvo help exit-codes     exit codes for scripts`;
 /** The width of the first column in a list of commands. */
-const termMax = 34;
+const termMax = 36;
+/** The number of examples in the help of a noun. */
+const groupExamplesMax = 10;
 const watchFlag = [
   "-w, --watch[=interval]",
   "refresh the output until you press Ctrl-C (default interval: 2s)",
@@ -77,7 +67,7 @@ const watchFlag = [
 
 /** Runs one command line, given without the program's name, and returns its exit code. It never exits the process. */
 export async function run(specs: readonly AnyCommand[], argv: readonly string[], io: Io): Promise<number> {
-  const code = await runOnce(specs, normalizeArguments(specs, argv), io);
+  const code = await runOnce(specs, normalizeArguments(argv), io);
   return code !== exitCodes.ok && io.env.CORVO_EXIT_CODES === "legacy" ? 1 : code;
 }
 
@@ -89,8 +79,9 @@ async function runOnce(specs: readonly AnyCommand[], argv: readonly string[], io
   try {
     const topic = argv[0] === "help" && argv.length === 2 ? helpTopics[argv[1]] : undefined;
     if (topic !== undefined) io.stdout(topic);
-    else if (argv[0] === "help" && argv[1] !== undefined) printCommandHelp(program, argv[1]);
-    else if (argv.length === 0) program.outputHelp();
+    else if (argv[0] === "help" || argv.length === 0) printCommandHelp(program, argv[1] ?? "help");
+    // With --help, commander would print the overview for an unknown command.
+    else if (/^\w/.test(argv[0]) && !findCommand(program, argv[0])) program.error(`unknown command '${argv[0]}'`);
     else await program.parseAsync(argv, { from: "user" });
     return code;
   } catch (error) {
@@ -99,21 +90,25 @@ async function runOnce(specs: readonly AnyCommand[], argv: readonly string[], io
   }
 }
 
+const findCommand = (program: Command, name: string) => program.commands.find((each) => each.name() === name);
+
 /** Implements `corvo help COMMAND`. An unknown command is an error. */
 function printCommandHelp(program: Command, name: string): void {
-  const command = program.commands.find((each) => each.name() === name || each.aliases().includes(name));
-  if (command && name !== "help") return command.outputHelp();
-  if (name === "help" || name.startsWith("-")) return program.outputHelp();
-  const words = [...program.commands.map((each) => each.name()), ...Object.keys(helpTopics)];
-  const suggestion = closest(name, words);
-  const topics = `topics: ${Object.keys(helpTopics).join(", ")}`;
-  program.error(`unknown command '${name}'\n${suggestion ? `(Did you mean ${suggestion}?)` : `(${topics})`}`, {
-    exitCode: exitCodes.usage,
-  });
+  const command = name === "help" || name.startsWith("-") ? program : findCommand(program, name);
+  if (command) return command.outputHelp();
+  const topic = closest(name, Object.keys(helpTopics));
+  program.error(
+    `unknown command '${name}'${
+      topic
+        ? `
+(Did you mean corvo help ${topic}?)`
+        : ""
+    }`,
+  );
 }
 
 /**
- * Builds the parser. Only the command in use gets its flags, because declaring the flags of all commands takes 5 ms.
+ * Builds the parser. Only the commands that `argv` names are complete, because declaring the flags of all commands takes 5 ms.
  */
 function buildProgram(
   specs: readonly AnyCommand[],
@@ -122,38 +117,25 @@ function buildProgram(
   setCode: (code: number) => void,
 ): Command {
   const program = new Command("corvo");
-  program.usage("<command> [options]");
   program
     .enablePositionalOptions()
-    .addHelpCommand(
-      new Command("help")
-        .argument("[command | topic]")
-        .summary("show help for a command or topic")
-        .helpGroup("Settings and help:"),
-    )
-    .configureHelp({ helpWidth: helpWidth(io), subcommandTerm: (command) => subcommandTerm(specs, command.name()) });
-  program.addHelpText("before", `${wrapParagraphs(introduction, helpWidth(io))}\n\n${gettingStarted}`);
-  program.addHelpText("after", `\n${wrapParagraphs(learnMore, helpWidth(io))}\n\n${helpIndex}`);
-  configureErrors(program, io, "corvo");
+    .helpCommand(true)
+    .configureHelp({ formatHelp: () => overview(specs, helpWidth(io)) });
+  configureErrors(program, io, "corvo", (word) => suggestCommand(specs, word));
   for (const [flags, description] of [...outputFlags, ...connectionFlags, ...styleFlags])
     program.addOption(new Option(flags, description).hideHelp());
   program.addOption(new Option("--log-level <level>").hideHelp());
-  for (const spec of specs) {
-    const named = [spec.name, ...(spec.aliases ?? [])].some((name) => argv.includes(name));
-    if (!named) program.addCommand(commandStub(spec));
-    else
-      program.addCommand(
-        isGroup(spec) ? buildGroup(spec, argv, program, io, setCode) : buildCommand(spec, "", program, io, setCode),
-      );
-  }
+  for (const group of specs.filter(isGroup))
+    program.addCommand(argv.includes(group.name) ? buildGroup(group, argv, program, io, setCode) : commandStub(group));
+  for (const { path, spec } of leaves(specs))
+    for (const word of path.length === 1 ? path : [spec.shortName, spec.legacyName])
+      if (word !== undefined && argv.includes(word))
+        program.addCommand(buildCommand(spec, taughtName({ path, spec }), program, io, setCode).name(word));
   return program;
 }
 
 function commandStub(spec: AnyCommand): Command {
-  return new Command(spec.name)
-    .aliases([...(spec.aliases ?? [])])
-    .summary(spec.summary)
-    .helpGroup(`${spec.heading}:`);
+  return new Command(spec.name).summary(spec.summary);
 }
 
 function buildGroup(
@@ -164,31 +146,38 @@ function buildGroup(
   setCode: (code: number) => void,
 ): Command {
   const command = commandStub(group).usage("<command>");
-  configureErrors(command, io, `corvo ${group.name}`);
+  configureErrors(command, io, `corvo ${group.name}`, (word) => suggestVerb(group, word));
   command.helpCommand(false);
   command.configureHelp({
     helpWidth: helpWidth(io),
-    subcommandTerm: (sub) => subcommandTerm(group.subcommands, sub.name()),
+    subcommandTerm: (sub) => subcommandTerm(group.subcommands.find(({ name }) => name === sub.name())!),
   });
-  describe(command, io, { ...group, examples: group.subcommands.map((spec) => spec.examples[0]) });
+  const short = group.subcommands.flatMap(({ shortName }) => (shortName ? `corvo ${shortName}` : []));
+  describe(command, io, {
+    summary: group.summary,
+    notes: short.length > 0 ? [`The most common commands have a short name: ${short.join(", ")}.`] : [],
+    examples: group.subcommands.slice(0, groupExamplesMax).map((spec) => spec.examples[0]),
+  });
   for (const spec of group.subcommands) {
     const named = [spec.name, ...(spec.aliases ?? [])].some((name) => argv.includes(name));
-    const sub = named ? buildCommand(spec, `${group.name} `, program, io, setCode) : commandStub(spec);
-    command.addCommand(sub.helpGroup("Commands:"));
+    const name = taughtName({ path: [group.name, spec.name], spec });
+    const sub = named ? buildCommand(spec, name, program, io, setCode) : commandStub(spec);
+    command.addCommand(sub.aliases([...(spec.aliases ?? [])]).helpGroup(`${spec.heading ?? "Commands"}:`));
   }
   return command;
 }
 
+/** Builds a command. Its help and errors call it by `taught`, whichever of its names the user has typed. */
 function buildCommand(
   spec: CommandSpec,
-  prefix: string,
+  taught: string,
   program: Command,
   io: Io,
   setCode: (code: number) => void,
 ): Command {
   const command = commandStub(spec);
-  configureErrors(command, io, `corvo ${prefix}${spec.name}`);
-  command.configureHelp({ helpWidth: helpWidth(io) });
+  configureErrors(command, io, `corvo ${taught}`);
+  command.configureHelp({ helpWidth: helpWidth(io), commandUsage: () => `corvo ${taught} ${command.usage()}` });
   if (spec.raw) {
     command.argument("[arguments...]").allowUnknownOption().passThroughOptions().helpOption(false);
     command.action(async () => setCode(await runSpec(spec, command, program.opts(), io)));
@@ -279,16 +268,18 @@ async function watch(session: Session, interval: string, run: () => Promise<numb
 
 /**
  * Makes commander format usage errors like all other errors, print help to standard output, and throw instead of
- * exiting.
+ * exiting. `suggest` returns the hint for an unknown subcommand.
  */
-function configureErrors(command: Command, io: Io, name: string): void {
+function configureErrors(command: Command, io: Io, name: string, suggest?: (word: string) => string | undefined): void {
   command.exitOverride();
   command.configureOutput({
     writeOut: (text) => io.stdout(text),
     writeErr: (text) => io.stderr(text),
     outputError: (text) => {
       const [first, ...rest] = text.trimEnd().split("\n");
-      const suggestion = /^\(Did you mean (.*)\?\)$/.exec(rest.join(" "))?.[1];
+      const unknown = /unknown command '(.*)'$/.exec(first)?.[1];
+      const similar = /^\(Did you mean (.*)\?\)$/.exec(rest.join(" "))?.[1];
+      const suggestion = (unknown && suggest?.(unknown)) || (similar && `did you mean ${similar}?`);
       const colors = colorsFor(undefined, io.stderrIsTty, io.env);
       const message = first
         .replace(/^error: /, "")
@@ -297,7 +288,7 @@ function configureErrors(command: Command, io: Io, name: string): void {
       io.stderr(
         failureText(
           new Failure(exitCodes.usage, message, {
-            hint: `${suggestion ? `did you mean ${suggestion}?   ·   ` : ""}${name} --help`,
+            hint: `${suggestion ? `${suggestion}   ·   ` : ""}${name} --help`,
           }),
           colors,
         ),
@@ -310,30 +301,18 @@ function configureErrors(command: Command, io: Io, name: string): void {
  * Rewrites alternative spellings into those that the parser knows. For example, Corvo 0.3 accepts `--confirm=true` for
  * `--confirm`.
  */
-function normalizeArguments(specs: readonly AnyCommand[], argv: readonly string[]): string[] {
+function normalizeArguments(argv: readonly string[]): string[] {
   if (argv[0] === "--version") return ["version", ...argv.slice(1)];
   if (argv[0] === "help" && argv.length > 2) return [...argv.slice(1), "--help"];
   if (argv[0] === "context" && argv[1] === "-") return ["context", "use", ...argv.slice(1)];
   const end = argv.indexOf("--");
-  return stripNoun(specs, argv).flatMap((arg, i) => {
+  return argv.flatMap((arg, i) => {
     if (end >= 0 && i > end) return [arg];
     if (arg === "-w" || arg === "--watch") return ["--watch=2s"];
     const bool = /^(--output-json|--confirm|--disabled)=(true|false)$/.exec(arg);
     if (!bool) return [arg];
     return bool[2] === "true" ? [bool[1]] : [];
   });
-}
-
-/**
- * Removes an optional noun, so that `corvo job retry` means `corvo retry`, and `corvo queue list` means `corvo queues`.
- */
-function stripNoun(specs: readonly AnyCommand[], argv: readonly string[]): readonly string[] {
-  const [noun, verb] = argv;
-  const heading = noun === "job" || noun === "jobs" ? "Jobs" : noun === "queue" ? "Queues" : undefined;
-  if (heading === undefined || verb === undefined) return argv;
-  if (heading === "Queues" && verb === "list") return ["queues", ...argv.slice(2)];
-  const known = specs.some((spec) => spec.heading === heading && [spec.name, ...(spec.aliases ?? [])].includes(verb));
-  return known ? argv.slice(1) : argv;
 }
 
 /** Puts a command's description above its usage and options, and its examples below them. */
@@ -345,19 +324,12 @@ function describe(command: Command, io: Io, help: Pick<CommandSpec, "summary" | 
 }
 
 /** The text to the left of a summary, shortened so that the summary fits into 80 columns. */
-function subcommandTerm(specs: readonly AnyCommand[], name: string): string {
-  const spec = specs.find((each) => each.name === name);
-  if (!spec) return `${name} [command]`;
-  const usage = isGroup(spec)
-    ? spec.subcommands.map((sub) => sub.name).join("|")
-    : spec.usage?.replace("[options] ", "");
-  const forms = [usage, isGroup(spec) ? undefined : (spec.args ?? (spec.raw ? "[flags]" : ""))].filter(
-    (form) => form !== undefined,
-  );
+function subcommandTerm({ name, usage, args = "" }: CommandSpec): string {
+  const forms = usage === undefined ? [args] : [usage.replace("[options] ", ""), args];
   const fitting = forms.find((form) => name.length + 1 + form.length <= termMax);
   if (fitting !== undefined) return `${name} ${fitting}`.trim();
   const term = `${name} ${forms[0]}`;
-  return `${term.slice(0, term.slice(0, termMax).search(/[ |][^ |]*$/))}${isGroup(spec) ? "|" : " "}…`;
+  return `${term.slice(0, term.slice(0, termMax).lastIndexOf(" "))} …`;
 }
 
 /** Returns the width of the help. It follows the terminal from 60 to 120 columns, and is always 100 in a pipe. */

@@ -4,19 +4,19 @@ import { fakeCli } from "./support/fake-server.js";
 const { server, corvo, calls } = fakeCli();
 
 test("keys: the new one is printed alone, so that it can be kept by a script", async () => {
-  const made = await corvo("keys create mail-worker --role worker --queues 'emails.*' --request-id r1 --quiet");
+  const made = await corvo("key create mail-worker --role worker --queues 'emails.*' --request-id r1 --quiet");
   expect(made).toMatchObject({ code: 0, out: "corvo_secret\n", err: "" });
   const [sent] = server.seen.filter(({ method }) => method === "POST");
   expect(JSON.parse(sent.body)).toEqual({ name: "mail-worker", role: "worker", queue_scope: "emails.*" });
   expect(sent.headers["idempotency-key"]).toBe("r1");
-  const { out } = await corvo("keys list");
+  const { out } = await corvo("key list");
   expect(out.split("\n")[1]).toMatch(/^mail-worker +worker +default +emails\.\* +enabled +- +- +0{64}$/);
-  await corvo(`keys revoke ${"0".repeat(64)} -y`);
+  await corvo(`key revoke ${"0".repeat(64)} -y`);
   expect(calls().at(-1)).toBe(`DELETE /api/v1/auth/keys {"key_hash":"${"0".repeat(64)}"}`);
 });
 
 test("keys: the first one closes the server, so the caller is told how to go on", async () => {
-  const first = "keys create root --role admin";
+  const first = "key create root --role admin";
   expect((await corvo(first, { tty: true, env: { NO_COLOR: "1" } })).err).toContain(
     "\nAuthentication is now on, so every request needs a key: export CORVO_API_KEY=corvo_secret\nTo save the key for future sessions: corvo login --api-key corvo_secret\n",
   );
@@ -26,7 +26,7 @@ test("keys: the first one closes the server, so the caller is told how to go on"
 });
 
 test("roles: permissions are resource:action+action", async () => {
-  expect((await corvo("roles set pauser --allow queues:pause+resume --allow 'jobs*:read'")).out).toBe(
+  expect((await corvo("role set pauser --allow queues:pause+resume --allow 'jobs*:read'")).out).toBe(
     "Role pauser set\n",
   );
   expect(JSON.parse(server.seen.at(-1)!.body)).toEqual({
@@ -37,26 +37,26 @@ test("roles: permissions are resource:action+action", async () => {
     ],
   });
   // The server there knows jobs:cancel and auth:write.
-  expect((await corvo("roles set a --allow 'jobs:write' --allow '*:cancel' --allow 'au*:write'")).err).toBe("");
-  expect((await corvo("roles set a --allow jobs:cancel+cancle --allow job:cancel")).err).toBe(
+  expect((await corvo("role set a --allow 'jobs:write' --allow '*:cancel' --allow 'au*:write'")).err).toBe("");
+  expect((await corvo("role set a --allow jobs:cancel+cancle --allow job:cancel")).err).toBe(
     "note: no API method uses the permission jobs:cancle; list the valid permissions with corvo whoami --capabilities\nnote: no API method uses the permission job:cancel; list the valid permissions with corvo whoami --capabilities\n",
   );
   server.on("GET /api/v1/auth/whoami", 404, {});
-  expect(await corvo("roles set a --allow job:cancel")).toMatchObject({ code: 0, err: "" });
-  expect((await corvo("roles set pauser --allow queues")).code).toBe(2);
-  expect((await corvo("roles set pauser")).code).toBe(2);
+  expect(await corvo("role set a --allow job:cancel")).toMatchObject({ code: 0, err: "" });
+  expect((await corvo("role set pauser --allow queues")).code).toBe(2);
+  expect((await corvo("role set pauser")).code).toBe(2);
 });
 
 test("namespaces: limits are shown, set and cleared", async () => {
-  expect((await corvo("namespaces limit acme")).out).toBe("write_rps=100\n");
-  await corvo("namespaces limit acme --read-rps 5 --read-burst 10");
-  await corvo("namespaces limit acme --clear");
+  expect((await corvo("namespace rate-limit acme")).out).toBe("write_rps=100\n");
+  await corvo("namespace rate-limit acme --read-rps 5 --read-burst 10");
+  await corvo("namespace rate-limit acme --clear");
   expect(calls().slice(1)).toEqual([
     "GET /api/v1/namespaces/acme/rate-limit",
     'PUT /api/v1/namespaces/acme/rate-limit {"write_rps":100,"read_rps":5,"read_burst":10}',
     "PUT /api/v1/namespaces/acme/rate-limit",
   ]);
-  expect((await corvo("namespaces limit acme --read-rps many")).code).toBe(2);
+  expect((await corvo("namespace rate-limit acme --read-rps many")).code).toBe(2);
 });
 
 test("whoami, auth status, audit", async () => {

@@ -12,6 +12,6 @@ test.each([
 ])("a backup of a node with %j and the flags %j exits with %i", async (archive, flags, code, text) => {
   server.on("GET /api/v1/admin/backup", 200, "the data");
   server.on("GET /api/v1/cluster/status", 200, { nodes: [{ self: true, archive }] });
-  const result = await runCli(["backup", "-", ...flags], { env: { CORVO_SERVER: server.url } });
+  const result = await runCli(["backup", "create", "-", ...flags], { env: { CORVO_SERVER: server.url } });
   expect(result).toMatchObject({ code, out: "the data", err: expect.stringContaining(text) });
 });

@@ -25,14 +25,14 @@ test("cluster status says which node leads which shard, its load, and which shar
   expect((await corvo("cluster status")).out).not.toContain("SHARD");
 });
 
-test("namespaces list shows each namespace's shard and leader, if there are several shards", async () => {
-  expect((await corvo("namespaces list")).out).not.toContain("SHARD");
+test("namespace list shows each namespace's shard and leader, if there are several shards", async () => {
+  expect((await corvo("namespace list")).out).not.toContain("SHARD");
   const created_at = "1970-01-01T00:00:00Z";
   server.on("GET /api/v1/namespaces", 200, [
     { name: "acme", created_at, shard: 1 },
     { name: "default", created_at, shard: 0, leader_id: "a" },
   ]);
-  expect((await corvo("namespaces list")).out).toMatch(/^NAMESPACE +SHARD +LEADER .*\nacme +1 +- .*\ndefault +0 +a /);
+  expect((await corvo("namespace list")).out).toMatch(/^NAMESPACE +SHARD +LEADER .*\nacme +1 +- .*\ndefault +0 +a /);
 });
 
 test("an admin of several shards is told that an overview covers only the namespace default", async () => {
@@ -41,7 +41,7 @@ test("an admin of several shards is told that an overview covers only the namesp
     expect(code, err).toBe(0);
     return /only (the (queues of the )?)?namespace default/.test(out + err);
   };
-  const lines = ["status", "queues", "workers", "schedules", "list", "top --once"];
+  const lines = ["status", "queues", "workers", "schedule list", "list", "top --once"];
   for (const line of lines) expect(await showsNote(line), line).toBe(false);
   const groups = ["default", "acme"].map((name, shard) => ({ shard, leader_id: "a", namespaces: [name] }));
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes: [], groups });

@@ -62,12 +62,12 @@ test("a worker that is stopped gives up its waiting claims", async () => {
   expect(await worker).toEqual({ code: 0, said: "" });
 });
 
-test("`corvo ack` ends a task with artifacts", async () => {
+test("`corvo job ack` ends a task with artifacts", async () => {
   const client = server.as("producer-token");
   await client.add("files");
   const id = await client.take("files");
   const ack = async (artifact: string) =>
-    (await runCli(["ack", id, "--artifact", artifact, "--server", server.url])).code;
+    (await runCli(["job", "ack", id, "--artifact", artifact, "--server", server.url])).code;
   expect([await ack("s3://b/a?v=1"), await ack("a=s3://b/a?v=1")]).toEqual([2, 0]);
   expect((await client.get(`tasks/${id}/result`)).json.result.artifacts).toEqual([{ name: "a", url: "s3://b/a?v=1" }]);
 });

@@ -60,6 +60,35 @@ test("server, bench and verify are loaded only when used and get their arguments
   ]);
 });
 
+test("bench uses the namespace and the context, wherever their flags are", async () => {
+  const contexts = {
+    test: { server: "http://test", api_key: "k", namespace: "acme" },
+    prod: { server: "http://prod", production: true },
+    view: { server: "http://prod", read_only: true },
+  };
+  const bench = async (line: string) => {
+    let given = "";
+    const runBench = async (argv: readonly string[]) => {
+      given = argv.join(" ");
+      return 0;
+    };
+    const files = { "/h/.config/corvo/config.yaml": JSON.stringify({ current: "test", contexts }) };
+    const load = { server: () => expect.unreachable(), bench: async () => ({ runBench }) };
+    const { err } = await runCli(line.split(" "), { env: { HOME: "/h" }, files, load });
+    return given || err;
+  };
+  expect(await bench("bench")).toBe("--server http://test --api-key k --namespace acme");
+  expect(await bench("-n globex -o json bench")).toBe(
+    "--server http://test --api-key k --namespace globex --output json",
+  );
+  expect(await bench("bench --server http://other")).toBe("--server http://other");
+  expect(await bench("--context prod bench")).toContain("is marked as production");
+  expect(await bench("bench --context prod -y")).toBe("--server http://prod --context prod -y");
+  expect(await bench("bench --context view")).toContain("context view is read-only");
+  expect(await bench("--context view bench --help")).toBe("--help");
+  expect(await bench("--ca-cert ca.pem bench")).toContain("does not support --ca-cert");
+});
+
 test("version", async () => {
   expect((await runCli(["version"])).out).toMatch(/^corvo \S+ \(commit: \S+, built: \S+\)\n$/);
   expect((await runCli(["--version"])).out).toMatch(/^corvo /);
@@ -75,20 +104,17 @@ test("completion scripts name every command", async () => {
   expect((await runCli(["completion", "tcsh"])).code).toBe(2);
 });
 
-test("every command has a help with three examples, and is in the list of commands", async () => {
+test("every command has a help with three examples", async () => {
   for (const { path, spec } of leaves(commands)) {
     expect([path, spec.examples.length >= 3]).toEqual([path, true]);
     if (spec.raw) continue;
     const { code, out } = await corvo([...path, "--help"]);
     expect([path, code, out.includes("\nExamples:\n  ")]).toEqual([path, 0, true]);
   }
-  const root = await corvo([]);
-  expect(root.code).toBe(0);
-  for (const spec of commands) expect(root.out).toContain(`\n  ${spec.name} `.trimEnd());
 });
 
 test("help of one command, whole", async () => {
-  expect((await corvo("help throttle")).out).toMatchSnapshot();
-  expect((await corvo("help context add")).out).toMatchSnapshot();
+  expect((await corvo("help queue set-throttle")).out).toMatchSnapshot();
+  expect((await corvo("help context set")).out).toMatchSnapshot();
   expect((await corvo("context")).err).toContain("corvo context use prod");
 });

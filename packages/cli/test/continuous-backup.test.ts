@@ -16,7 +16,7 @@ test.each([
   ["undelete s3://acme", "add --since"],
   ["undelete s3://acme --since 1h --until 2h", "earlier than --since"],
   ["undelete corvo.backup --since 1h", "need a continuous backup"],
-  ["backups /mnt/backup", "file:///ABSOLUTE/PATH"],
+  ["backup list /mnt/backup", "file:///ABSOLUTE/PATH"],
 ])("corvo %s is a usage error", async (line, message) => {
   expect(await corvo(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
 });
@@ -30,7 +30,7 @@ test("a backup in a folder is shown, listed and restored to a moment, with a pro
   const at = new Date(live.clock.nowMs() - 500).toISOString();
   await live.rest.post("queues/mail/clear");
   await live.stop();
-  expect(JSON.parse((await corvo(`backups ${url} -o json`)).out).periods).toMatchObject([{ end: "stopped" }]);
+  expect(JSON.parse((await corvo(`backup list ${url} -o json`)).out).periods).toMatchObject([{ end: "stopped" }]);
   const { out, err } = await corvo(`restore ${url} --data-dir ${temporaryDirectory()} --at ${at}`, { tty: true });
   expect(out).toContain(`1 live and 0 finished jobs as of ${at}`);
   expect(err).toContain("restoring ░");

@@ -15,7 +15,7 @@ function withCommand(declaration: Pick<Declaration, "method" | "command"> & Part
 
 test("a new verb for jobs accepts several jobs, and has help, flags and a dry run", async () => {
   const around = withCommand({
-    ...{ method: "changeJobPriority", command: "prioritize <job...>", example: [`${jobA} --priority high`] },
+    ...{ method: "changeJobPriority", command: "job prioritize <job...>", example: [`${jobA} --priority high`] },
     success: ["Job {job_id} has priority {priority}"],
   });
   for (const id of [jobA, jobB]) server.on(`POST /api/v1/jobs/${id}/priority`, 200, { status: "ok" });
@@ -23,12 +23,15 @@ test("a new verb for jobs accepts several jobs, and has help, flags and a dry ru
     `Job ${jobA} has priority high\nJob ${jobB} has priority high\n`,
   );
   expect(calls()).toContain(`POST /api/v1/jobs/${jobB}/priority {"priority":"high"}`);
-  expect(await corvo(`prioritize ${jobA}`, around)).toMatchObject({ code: 2, err: "error: --priority is required\n" });
-  expect((await corvo(`prioritize ${jobA} --priority high --dry-run`, around)).out).toContain("would succeed");
-  expect((await corvo("prioritize --help", around)).out).toMatch(
+  expect(await corvo(`job prioritize ${jobA}`, around)).toMatchObject({
+    code: 2,
+    err: "error: --priority is required\n",
+  });
+  expect((await corvo(`job prioritize ${jobA} --priority high --dry-run`, around)).out).toContain("would succeed");
+  expect((await corvo("job prioritize --help", around)).out).toMatch(
     /^Do it.*--priority.*--request-id.*--dry-run.*Examples:/s,
   );
-  expect((await corvo("--help", around)).out).toMatch(/\n {2}prioritize <job\.\.\.> +do it\n\nWorkers:/);
+  expect((await corvo("job --help", around)).out).toMatch(/\n {2}prioritize <job\.\.\.> +do it\n/);
 });
 
 test("a new group is created, durations are converted, and limits come from the proto", async () => {
@@ -55,8 +58,9 @@ test("a declared list is a table whose cells depend on the kinds of the fields",
 });
 
 test("a name that is taken is an error", () => {
-  for (const command of ["retry <job>", "webhook test <job>", "retry again <job>"])
+  for (const command of ["job retry <job>", "webhook test <job>", "retry again <job>"])
     expect(() => withCommand({ method: "requeueJob", command })).toThrow("that name is taken");
+  expect(() => withCommand({ method: "requeueJob", command: "requeue <job>" })).toThrow("needs a noun and a verb");
 });
 
 test("job options and filters are flags because the protos have them", async () => {
@@ -64,8 +68,8 @@ test("job options and filters are flags because the protos have them", async () 
   expect((await corvo("enqueue --help")).out.replace(/\s+/g, " ")).toContain(option.help[0].slice(1));
 });
 
-test("schedule create sends its description", async () => {
+test("schedule set sends its description", async () => {
   server.on("PUT /api/v1/schedules/n", 201, { replaced: false });
-  await corvo("schedule create n @daily q --description 'the daily report' --catch-up none");
+  await corvo("schedule set n @daily q --description 'the daily report' --catch-up none");
   expect(JSON.parse(server.seen[0].body)).toMatchObject({ description: "the daily report", catch_up: "none" });
 });

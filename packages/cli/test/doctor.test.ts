@@ -51,7 +51,7 @@ test("doctor says whether the namespaces use several shards, and which shard has
     server.on("GET /api/v1/cluster/status", 200, { status: "healthy", leader_id: "a", groups });
     return /^\w+ +shards .*\n.*/m.exec((await corvo("doctor")).out)?.[0];
   };
-  expect(await finding("b", ["default"], [])).toMatch(/^warn .*only one namespace.*\n.*corvo namespaces create/);
+  expect(await finding("b", ["default"], [])).toMatch(/^warn .*only one namespace.*\n.*corvo namespace create/);
   expect(await finding("b", ["acme", "default"], [])).toMatch(/^warn .*all namespaces are in the same one/);
   expect(await finding("b", ["default"], ["acme"])).toMatch(/^ok .*2 namespaces use 2 of the 2 shards/);
   expect(await finding("", ["default"], ["acme"])).toMatch(/^fail .*no leader for shard 1/);
@@ -148,7 +148,7 @@ test.each([
     "this node has stopped, because it holds committed entries that the leader lacks",
     /node +b has diverged/,
   ],
-  ["read_only", "the data disk is full; new jobs are rejected", /disk +b: the data disk is full.*\n.*corvo purge/],
+  ["read_only", "the data disk is full; new jobs are rejected", /disk +b: the data disk is full.*\n.*corvo job purge/],
   ["read_only", "the memory limit for live jobs is reached", /memory +b: the memory limit.*\n.*--max-memory/],
 ])("it asks another node, without the key, and explains %s: %s", async (status, reason, explanation) => {
   const nodes = [{ id: "b", voter: true, reachable: status !== "starting", client_url: server.url }];
@@ -236,7 +236,7 @@ test("what is wrong is told with what to do; the exit code says whether somethin
     "fail  room        100 MiB of 100.0 GiB are free at /data",
   ]);
   expect(sick.out).toContain(
-    "\n                  turn it on by creating an API key: corvo keys create admin --role admin\n",
+    "\n                  turn it on by creating an API key: corvo key create admin --role admin\n",
   );
 });
 

@@ -5,17 +5,17 @@ import { jobA } from "./support/usual-responses.js";
 const { server, corvo } = fakeCli();
 
 test("events: a table, and every other form", async () => {
-  const { code, out } = await corvo("events");
+  const { code, out } = await corvo("event list");
   expect(code).toBe(0);
   expect(out.split("\n")[0]).toMatch(/^SEQ +TIME +TYPE +JOB +QUEUE +DETAILS/);
   expect(out).toContain("try 1  worker w-1  SMTP 535 auth failed");
-  expect((await corvo("events -o name")).out).toBe("1\n2\n3\n");
-  expect((await corvo("events -o ndjson")).out.split("\n").length).toBe(4);
-  expect(JSON.parse((await corvo("events -o json")).out).last_seq).toBe(3);
+  expect((await corvo("event list -o name")).out).toBe("1\n2\n3\n");
+  expect((await corvo("event list -o ndjson")).out.split("\n").length).toBe(4);
+  expect(JSON.parse((await corvo("event list -o json")).out).last_seq).toBe(3);
 });
 
 test("tail: a line per event as it comes, the stream's JSON with -o json, and a limit", async () => {
-  const { code, out, err } = await corvo("tail --limit 3");
+  const { code, out, err } = await corvo("event tail --limit 3");
   expect([code, err]).toEqual([0, ""]);
   expect(
     out
@@ -23,7 +23,7 @@ test("tail: a line per event as it comes, the stream's JSON with -o json, and a 
       .slice(0, 3)
       .map((line) => line.split(/ {2,}/)[1]),
   ).toEqual(["enqueued", "started", "failed"]);
-  const json = (await corvo("tail --limit 2 -o json")).out
+  const json = (await corvo("event tail --limit 2 -o json")).out
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line));
@@ -41,22 +41,22 @@ test("tail: goes on behind the last event when the connection breaks, says what 
     response.writeHead(200, { "Content-Type": "text/event-stream" });
     response.write(event(50, { type: "gap", data: { from: 43, missed: 8, to: 50 } }) + event(51));
   });
-  const { code, out, err } = await corvo("tail", { interruptWhen: ({ out }) => out.split("\n").length > 4 });
+  const { code, out, err } = await corvo("event tail", { interruptWhen: ({ out }) => out.split("\n").length > 4 });
   expect(code).toBe(130);
   expect(out.split("\n").filter((line) => line !== "").length).toBe(4);
   expect(out).toContain("— gap: 8 events missed, up to 50 —");
   expect(err).toContain("the connection was closed; reconnecting\nreconnected; continuing after event 42\n");
   server.on("GET /api/v1/events?from=now", 403, { error: "no", code: "FORBIDDEN" });
-  expect((await corvo("tail")).code).toBe(4);
-  expect((await corvo("tail --after x")).code).toBe(2);
+  expect((await corvo("event tail")).code).toBe(4);
+  expect((await corvo("event tail --after x")).code).toBe(2);
 });
 
 test("explain: reasons, what changes them, place", async () => {
-  const { code, out } = await corvo(`why ${jobA}`);
+  const { code, out } = await corvo(`explain ${jobA}`);
   expect(code).toBe(0);
   expect(out).toBe(`${jobA}  emails.send  pending
   queue emails.send is paused by ada at 2026-01-01T11:00:00Z
-    corvo resume emails.send
+    corvo queue resume emails.send
   3 other jobs are before it in queue emails.send
   position 4 of 1204
 `);
@@ -66,7 +66,7 @@ test("explain: reasons, what changes them, place", async () => {
 test("webhook: what is sent is what was asked for", async () => {
   server.on("POST /api/v1/webhooks", 200, { status: "ok", id: "wh_1", secret: "whsec_x" });
   const { out } = await corvo(
-    "webhooks set https://h.example/x --event dead --event failed --queue a --generate-secret --retry-limit 5 --disabled",
+    "webhook set https://h.example/x --event dead --event failed --queue a --generate-secret --retry-limit 5 --disabled",
   );
   expect(JSON.parse(server.seen.at(-1)!.body)).toEqual({
     url: "https://h.example/x",

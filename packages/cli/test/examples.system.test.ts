@@ -13,7 +13,7 @@ const adminKey = "the-admin-password";
 const nowhere = "http://127.0.0.1:1";
 /** These examples work on files, databases or programs, and have tests of their own. */
 const offline =
-  /^corvo (run|mcp|verify|backups|completion|context|login|logout|import|outbox|restore|undelete|cluster recover)\b/;
+  /^corvo (run|mcp|verify|backup list|completion|context|login|logout|import|outbox|restore|undelete|cluster recover)\b/;
 /** These examples need other nodes or a worker, or take long. They only have to get as far as their first request. */
 const unreachable = /^corvo (cluster (add|remove|transfer|drain|undrain)|debug profile|seed|enqueue .*wait)/;
 
@@ -47,10 +47,10 @@ const unique = (name: string): string => `${name}-${++counter}`;
 async function createJob(state: string, iterations: number): Promise<{ id: string; fence: string; holdId?: string }> {
   const queue = unique("q");
   const id = await create(`enqueue ${queue} --agent-max-iterations 9`);
-  const fetch = async () => /"fence":(\d+)/.exec((await corvo(["fetch", queue, "-o", "json"])).out)![1];
-  for (let i = 0; i < iterations; i++) await create(`ack ${id} --agent-status continue --fence ${await fetch()}`);
+  const fetch = async () => /"fence":(\d+)/.exec((await corvo(["job", "fetch", queue, "-o", "json"])).out)![1];
+  for (let i = 0; i < iterations; i++) await create(`job ack ${id} --agent-status continue --fence ${await fetch()}`);
   const fence = state === "pending" ? "0" : await fetch();
-  const finish = { held: `hold ${id}`, completed: `ack ${id}`, dead: `fail ${id} timeout --final` }[state];
+  const finish = { held: `hold ${id}`, completed: `job ack ${id}`, dead: `job fail ${id} timeout --final` }[state];
   if (finish) await create(finish);
   const holdId = state === "held" ? JSON.parse((await corvo(["inspect", id])).out).holds[0].id : undefined;
   return { id, fence, holdId };
@@ -59,18 +59,18 @@ async function createJob(state: string, iterations: number): Promise<{ id: strin
 async function createQueue(): Promise<string> {
   const queue = unique("emails");
   await create(`enqueue ${queue}`);
-  await create(`fail ${await create(`fetch ${queue}`)} timeout --final`);
+  await create(`job fail ${await create(`job fetch ${queue}`)} timeout --final`);
   await create(`enqueue ${queue}`);
   return queue;
 }
 
 async function createWorker(id = unique("worker")): Promise<string> {
-  await create(`fetch ${await createQueue()} --worker ${id}`);
+  await create(`job fetch ${await createQueue()} --worker ${id}`);
   return id;
 }
 
 async function createKey(name = unique("key")): Promise<string> {
-  await create(`keys create ${name}`);
+  await create(`key create ${name}`);
   return name;
 }
 
@@ -81,18 +81,18 @@ const fixtures: Record<string, () => Promise<string>> = {
   batch_18a3f7c2e41b9a000000000c41: () => create("batch create"),
   chn_18a3f7c2e41b9a000000000c42: () => create("enqueue a --chain b").then(() => create("chain list --limit 1")),
   bulk_m3w_1: async () => create(`bulk hold --queue ${await createQueue()} --detach`),
-  "v1:0123456789abcdef": async () => create(`errors --queue ${await createQueue()}`),
+  "v1:0123456789abcdef": async () => create(`error list --queue ${await createQueue()}`),
   apol_18a3f7c2e41b9a000000000c41: () => create("approval-policy set policy --queue unused"),
   wh_18a3f7c2e41b9a000000000c41: () => create(`webhook set ${nowhere} --queue unused`),
   "3f2b8c1e-7a54-4d09-9b6e-52c0a1d4e8f7": () => create(`subscription create ${nowhere} --queue unused`),
-  nightly: () => create(`schedule create ${unique("nightly")} @daily reports.build`),
+  nightly: () => create(`schedule set ${unique("nightly")} @daily reports.build`),
   reports: () => create(`schedule declare reports '{"schedules": []}'`),
   tenant: () => create(`limit set ${unique("tenant")} --queues summarize --concurrency 5`),
   "w-1": createWorker,
   "mail-worker": createKey,
   ["0".repeat(64)]: createKey,
-  pauser: () => create(`roles set ${unique("pauser")} --allow queues:pause`),
-  acme: () => create(`namespaces create ${unique("acme")}`),
+  pauser: () => create(`role set ${unique("pauser")} --allow queues:pause`),
+  acme: () => create(`namespace create ${unique("acme")}`),
   globex: async () => unique("globex"),
   "http://10.0.0.1:8080": async () => server.url,
 };
@@ -106,7 +106,7 @@ async function runExample(example: string, moreFlags: readonly string[] = []): P
   const states = /^corvo (wait|logs) /.test(example)
     ? ["completed"]
     : ["active", "held", "dead", "pending", "completed"];
-  const iterations = /^corvo (replay|iterations) /.test(example) ? 2 : 0;
+  const iterations = /^corvo job (replay|iterations) /.test(example) ? 2 : 0;
   let outcome!: Outcome;
   for (const state of states) {
     const job =
@@ -123,7 +123,7 @@ async function runExample(example: string, moreFlags: readonly string[] = []): P
       for (const [i, word] of words.entries())
         words[i] =
           word === exampleJob ? job!.id : ((await fixtures[word]?.()) ?? word.replace(/^https:\/\/[^/]+/, nowhere));
-      if (words[0] === "tail" || words.includes("--follow")) words.push("--after", "0", "--limit", "1");
+      if (words[1] === "tail") words.push("--after", "0", "--limit", "1");
       outcome = await corvo([...words, ...moreFlags], stdin);
       if (outcome.code !== exitCodes.ok) break;
       stdin = outcome.out;

@@ -43,11 +43,11 @@ test("a refusal of the server becomes a sentence, a hint and the code of its cla
       ...{ error, code, reason: reason || undefined },
       retry_after_ms: code === "OVERLOADED" ? 250 : undefined,
     });
-    const outcome = await corvo(`ack ${jobA}`);
+    const outcome = await corvo(`job ack ${jobA}`);
     expect([code, reason, outcome.code, outcome.out]).toEqual([code, reason, exit, ""]);
     expect(outcome.err.split("\n")[0]).toBe(`error: ${error}`);
     if (code === "OVERLOADED") expect(outcome.err).toContain("hint:  try again in 250 ms");
-    expect((await corvo(`ack ${jobA}`, { env: { CORVO_EXIT_CODES: "legacy" } })).code).toBe(1);
+    expect((await corvo(`job ack ${jobA}`, { env: { CORVO_EXIT_CODES: "legacy" } })).code).toBe(1);
   }
 });
 
@@ -77,7 +77,7 @@ test("what is not found is listed by a command", async () => {
   server.on("GET /api/v1/schedules/nightly", 404, missing);
   expect(await corvo("schedule show nightly")).toMatchObject({
     code: 3,
-    err: expect.stringContaining("hint:  list them with: corvo schedules"),
+    err: expect.stringContaining("hint:  list them with: corvo schedule list"),
   });
   server.on("POST /api/v1/enqueue", 404, { ...missing, field: "batch_id" });
   expect(await corvo("enqueue q '{}'")).toMatchObject({
@@ -116,13 +116,16 @@ test("a payload that is not JSON is shown with a caret and a guess, and nothing 
 
 test("a line that cannot be understood: code 2, what was meant, where to read", async () => {
   const cases: [string, string][] = [
-    ["queus", 'error: unknown command "queus"\nhint:  did you mean queues?   ·   corvo --help\n'],
+    ["queus", 'error: unknown command "queus"\nhint:  did you mean corvo queue?   ·   corvo --help\n'],
     ["enqueue", 'error: missing required argument "queue"\nhint:  corvo enqueue --help\n'],
     [
       "enqueue q {} --priorty high",
       'error: unknown option "--priorty"\nhint:  did you mean --priority?   ·   corvo enqueue --help\n',
     ],
-    ["pause a b", 'error: too many arguments for "pause". Expected 1 argument but got 2\nhint:  corvo pause --help\n'],
+    [
+      "pause a b",
+      'error: too many arguments for "pause". Expected 1 argument but got 2\nhint:  corvo queue pause --help\n',
+    ],
     [
       "queues -o xml",
       'error: --output "xml" is not valid\nhint:  use one of: table, wide, json, ndjson, yaml, csv, name\n',
@@ -130,8 +133,8 @@ test("a line that cannot be understood: code 2, what was meant, where to read", 
     ["queues --color red", 'error: --color "red" is not valid\nhint:  use auto, always or never\n'],
     ["queues --timeout 5", 'error: --timeout "5" is not a duration\nhint:  add a unit: 5s or 5ms\n'],
     ["queues --server ftp://x", 'error: --server "ftp://x": only http:// and https:// are supported\n'],
-    ["fetch q --count 513", 'error: --count "513" must be a number from 1 to 512\n'],
-    ["fetch q --lease 500ms", 'error: --lease "500ms" must be between 1s and 24h\n'],
+    ["job fetch q --count 513", 'error: --count "513" must be a number from 1 to 512\n'],
+    ["job fetch q --lease 500ms", 'error: --lease "500ms" must be between 1s and 24h\n'],
     ["enqueue q {} --tag x", 'error: --tag "x" must be key=value\nhint:  for example --tag tenant=acme\n'],
     [
       "enqueue q {} --scheduled-at tomorrow",
@@ -167,7 +170,7 @@ test("a server that is not there, not Corvo, too slow or broken: code 6 and what
     err: `error: no response from ${server.url} within 50ms\nhint:  try again\n`,
   });
   server.onCall(`POST /api/v1/ack/${jobA}`, (_, response) => void response.destroy());
-  expect(await corvo(`ack ${jobA}`)).toMatchObject({
+  expect(await corvo(`job ack ${jobA}`)).toMatchObject({
     code: 6,
     err: `error: ${server.url}: the connection was closed before a response arrived\nhint:  the request may have succeeded; check before you retry, or retry with the same --request-id\n`,
   });

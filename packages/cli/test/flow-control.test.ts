@@ -50,19 +50,19 @@ test("explain names the limit and its holders, and its remedies let the job star
   await corvo("limit set tenant --queues mail --concurrency 1");
   const enqueue = () => corvo("enqueue mail --group acme --use 'tenant:acme inc' -o name");
   const [first, second] = [await enqueue(), await enqueue()];
-  await corvo("fetch mail --worker w1");
+  await corvo("job fetch mail --worker w1");
   await corvo("limit pause tenant --key 'acme inc'");
   expect(await corvo("limit keys tenant --no-headers")).toMatch(
     new RegExp(`^acme inc +paused +1 +1/1 .* ${first}@w1$`),
   );
-  expect(await corvo("groups mail --no-headers")).toMatch(/^acme +1 +1 +1 +2$/);
+  expect(await corvo("group list mail --no-headers")).toMatch(/^acme +1 +1 +1 +2$/);
   for (const verb of ["resume", "set"]) {
-    expect(await corvo("demand mail")).toBe("Demand: 1 (1 running, 0 could start now)");
+    expect(await corvo("queue demand mail")).toBe("Demand: 1 (1 running, 0 could start now)");
     const explained = await corvo(`explain ${second}`);
     expect(explained).toContain(first);
     await corvo(new RegExp(`corvo (limit ${verb} .*)`).exec(explained)![1]);
   }
-  expect(await corvo("demand mail unknown -o name")).toBe("2");
+  expect(await corvo("queue demand mail unknown -o name")).toBe("2");
   expect(await corvo("list --limit-name tenant --limit-key 'acme inc' --state pending -o name")).toBe(second);
   expect(await run("limit pause tenant")).toMatchObject({ code: 2, err: expect.stringContaining("with --key") });
 });
@@ -84,7 +84,7 @@ test("jobs and schedules get their flow from the flags, and a merge is reported"
     },
   });
   expect(await corvo(`enqueue docs ${flags}`)).toMatch(`No job was added: the request was merged into ${id}`);
-  await corvo(`schedule create nightly @daily docs ${flags}`);
+  await corvo(`schedule set nightly @daily docs ${flags}`);
   expect(await corvo("schedule run nightly")).toMatch(new RegExp(`^No job was added: the run was merged into ${id}`));
 });
 
@@ -108,7 +108,7 @@ test.each([
 test("nothing is sent to a server that would ignore a job's flow or time limit", async () => {
   older.server.on("GET /api/v1/info", 200, { server_version: "0.4.0", api_version: "v1" });
   const chain = `--chain '{"steps": [{"queue": "q"}, {"queue": "r", "options": {"flow": {"group": "g"}}}]}'`;
-  for (const line of ["enqueue q --group g", "schedule create s @daily q --time-limit 1m", `enqueue q ${chain}`])
+  for (const line of ["enqueue q --group g", "schedule set s @daily q --time-limit 1m", `enqueue q ${chain}`])
     expect(await older.corvo(line)).toMatchObject({ code: 1, err: expect.stringContaining("would ignore") });
   expect(new Set(older.calls())).toEqual(new Set(["GET /api/v1/info"]));
 });

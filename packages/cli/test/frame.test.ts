@@ -81,7 +81,7 @@ test("nouns stand before their verbs, and help finds words in words", async () =
   expect((await corvo(`job retry ${jobA}`)).out).toBe("Job retried\n");
   expect((await corvo("queue list -o name")).out).toBe("emails.send\nreports.build\n");
   expect((await corvo("queue pause emails.send")).out).toBe("Queue emails.send paused\n");
-  expect((await corvo("help context add")).out).toMatch(/^Examples:\n {2}corvo context add prod/m);
+  expect((await corvo("help context set")).out).toMatch(/^Examples:\n {2}corvo context set prod/m);
   expect((await corvo("context lst")).code).toBe(2);
 });
 
@@ -106,10 +106,10 @@ test("contexts: add, use, go back, remove; flags and variables win", async () =>
   };
   expect((await at("context list")).out).toContain("No contexts");
   expect(
-    (await at(`context add prod --servers http://127.0.0.1:1,${server.url} --in-namespace acme --key k1 --production`))
+    (await at(`context set prod --servers http://127.0.0.1:1,${server.url} --in-namespace acme --key k1 --production`))
       .out,
   ).toBe("Context prod saved\n");
-  await at("context add audit --servers http://127.0.0.1:1 --read-only --key-command k2");
+  await at("context set audit --servers http://127.0.0.1:1 --read-only --key-command k2");
   expect(Object.keys(files)).toEqual(["/h/.config/corvo/config.yaml"]);
   expect((await at("context list")).out).toContain(
     `* prod   http://127.0.0.1:1,${server.url}  acme       file     production\n`,
@@ -128,7 +128,7 @@ test("contexts: add, use, go back, remove; flags and variables win", async () =>
     code: 3,
     err: expect.stringContaining('did you mean "prod"'),
   });
-  await at("context remove prod");
+  await at("context delete prod");
   expect((await at("context list -o name")).out).toBe("audit\n");
 });
 
@@ -166,7 +166,7 @@ test("a read-only context takes no job and fills nothing", async () => {
     "/h/.config/corvo/config.yaml":
       "current: prod\ncontexts:\n  prod:\n    server: http://127.0.0.1:1\n    read_only: true\n",
   };
-  for (const line of ["fetch q", "run -q q -- cat", "seed demo", "pause q"])
+  for (const line of ["job fetch q", "run -q q -- cat", "seed demo", "pause q"])
     expect(await runCli(shellWords(line), { env: { HOME: "/h" }, files })).toMatchObject({
       code: 4,
       err: expect.stringContaining("context prod is read-only"),

@@ -169,6 +169,6 @@ test("large integers keep their digits in requests and in tables", async () => {
   expect(calls()[0]).toContain(json);
   const step = `{"name":"a","kind":"run","state":"completed","result":${json}}`;
   server.on(`GET /api/v1/jobs/${jobA}/steps`, 200, `{"steps":[${step}],"unread_signals":[]}`);
-  expect((await corvo(`steps ${jobA}`)).out).toContain(json);
-  expect((await corvo(`steps ${jobA} --fields result.id`)).out).toContain("9007199254740993");
+  expect((await corvo(`job steps ${jobA}`)).out).toContain(json);
+  expect((await corvo(`job steps ${jobA} --fields result.id`)).out).toContain("9007199254740993");
 });

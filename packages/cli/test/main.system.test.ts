@@ -57,7 +57,7 @@ test("unbuilt it says how to build; built it runs as a process, pipes included",
   });
   expect(await spawnCorvo(["queues", "--nope"])).toMatchObject({ code: 2, out: "" });
   expect((await spawnCorvo(["queues"])).out).toMatch(/^QUEUE {2,}PENDING/);
-  expect(await spawnCorvo("$CORVO fetch emails.send --count 2 -o name | $CORVO ack -")).toEqual({
+  expect(await spawnCorvo("$CORVO job fetch emails.send --count 2 -o name | $CORVO job ack -")).toEqual({
     code: 0,
     out: `Job ${jobA} completed\nJob ${jobB} completed\n`,
     err: "",
@@ -78,10 +78,10 @@ test("completion works in bash: commands, flags, live queue names", async () => 
     );
     return (await spawnCorvo(`bash ${folder}/complete.sh`)).out;
   };
-  expect(await complete("corvo", "qu")).toBe("queues\n");
-  expect(await complete("corvo", "fetch", "--l")).toBe("--lease\n");
+  expect(await complete("corvo", "qu")).toBe("queue\n");
+  expect(await complete("corvo", "job", "fetch", "--l")).toBe("--lease\n");
   expect(await complete("corvo", "pause", "em")).toBe("emails.send\n");
-  expect(await complete("corvo", "throttle", "")).toBe("emails.send reports.build\n");
+  expect(await complete("corvo", "queue", "set-throttle", "")).toBe("emails.send reports.build\n");
 });
 
 test("a reader that goes away is no failure, a big answer arrives whole", async () => {
@@ -118,7 +118,7 @@ test.skipIf(process.platform !== "linux")(
       1,
       expect.stringMatching(/^error: standard output cannot be written: .*ENOSPC/),
     ]);
-    const home = await spawnCorvo("HOME=/proc $CORVO context add prod --servers http://localhost:9");
+    const home = await spawnCorvo("HOME=/proc $CORVO context set prod --servers http://localhost:9");
     expect([home.code, home.err]).toEqual([
       1,
       expect.stringMatching(

@@ -13,7 +13,7 @@ test("tail: a connection that breaks before the first event is made again", asyn
       else response.write(`id: 9\nevent: started\ndata: ${JSON.stringify({ at_ns: 0, seq: 9, type: "started" })}\n\n`);
     });
   });
-  const { code, out, err } = await corvo("tail --limit 1");
+  const { code, out, err } = await corvo("event tail --limit 1");
   expect(code).toBe(0);
   expect(out).toContain("started");
   expect(err).toBe("the connection was closed; reconnecting\nreconnected; continuing with new events\n");
@@ -25,8 +25,8 @@ test("what cannot be meant is refused before anything is asked or sent", async (
     ["enqueue q '{}' --expire-after 0s", "--expire-after must be more than 0"],
     ["enqueue q '{}' --expire-after 0", "--expire-after"],
     ["enqueue q '{}' --time-limit 0s", "--time-limit must be more than 0"],
-    ["fail job_18a3f7c2e41b9a000000000c41 x --final --retry-after 1s", "cannot be used together"],
-    ["release job_18a3f7c2e41b9a000000000c41 --cancel --delay 1s", "cannot be used together"],
+    ["job fail job_18a3f7c2e41b9a000000000c41 x --final --retry-after 1s", "cannot be used together"],
+    ["job release job_18a3f7c2e41b9a000000000c41 --cancel --delay 1s", "cannot be used together"],
     ["enqueue q '{}' --retry-backoff exponentiel", "did you mean exponential?"],
     ["enqueue q '{}' --agent-max-iterations -1", "must not be negative"],
     ["bulk move --queue q --yes", "move needs --to"],
@@ -40,12 +40,12 @@ test("what cannot be meant is refused before anything is asked or sent", async (
     ["list --queue ''", "--queue is empty"],
     ["budget set queue --daily 2", "needs a target"],
     ["budget set tag acme --daily 2", "key:value"],
-    ["context add x --servers ftp://x", "--servers"],
+    ["context set x --servers ftp://x", "--servers"],
     ["destroy q", "--confirm"],
     ["run -q 'mail.*' -- true", "wildcards are not supported"],
-    ["fetch 'mail.*'", "wildcards are not supported"],
+    ["job fetch 'mail.*'", "wildcards are not supported"],
     ["pause 'mail.*'", "wildcards are not supported"],
-    ["concurrency 'mail.*' 2", "wildcards are not supported"],
+    ["queue set-concurrency 'mail.*' 2", "wildcards are not supported"],
   ];
   for (const [line, said] of refused)
     expect([line, await corvo(line)]).toMatchObject([line, { code: 2, err: expect.stringContaining(said) }]);
@@ -83,7 +83,7 @@ test("a step or a release in the wrong state ends as other verbs do", async () =
       code: `${verb.toUpperCase()}_ERROR`,
       reason: "WRONG_STATE",
     });
-    expect([verb, await corvo(`${verb} ${jobA}`)]).toMatchObject([verb, { code: 5 }]);
+    expect([verb, await corvo(`job ${verb} ${jobA}`)]).toMatchObject([verb, { code: 5 }]);
   }
 });
 
@@ -104,7 +104,7 @@ test("a first key that is no admin's is refused by the server, which says what t
   const error =
     'The first enabled key turns on authentication, so role must be "admin". Create an unrestricted admin key first';
   server.on("POST /api/v1/auth/keys", 400, { error, code: "AUTH_ERROR" });
-  expect(await corvo("keys create ci --role worker")).toMatchObject({ code: 1, err: expect.stringContaining(error) });
+  expect(await corvo("key create ci --role worker")).toMatchObject({ code: 1, err: expect.stringContaining(error) });
 });
 
 test.each(["search", "list"])("%s rejects an empty flag, which would match every job", async (command) => {

@@ -93,22 +93,30 @@ test("verbs over queues", async () => {
     ["clear emails.send", "Queue emails.send cleared", "POST /api/v1/queues/emails.send/clear"],
     ["destroy emails.send --confirm=true", "Queue emails.send destroyed", "DELETE /api/v1/queues/emails.send"],
     [
-      "concurrency emails.send 10",
+      "queue set-concurrency emails.send 10",
       "Queue emails.send: at most 10 active jobs",
       'POST /api/v1/queues/emails.send/concurrency {"max":10}',
     ],
     [
-      "concurrency emails.send none",
+      "queue set-concurrency emails.send none",
       "Queue emails.send: no limit on active jobs",
       'POST /api/v1/queues/emails.send/concurrency {"max":null}',
     ],
     [
-      "throttle emails.send 100 1m",
+      "queue set-throttle emails.send 100 1m",
       "Queue emails.send: at most 100 jobs in 1m",
       'POST /api/v1/queues/emails.send/throttle {"rate":100,"window_ms":60000}',
     ],
-    ["throttle emails.send --remove", "Queue emails.send: no throttle", "DELETE /api/v1/queues/emails.send/throttle"],
-    ["throttle emails.send none", "Queue emails.send: no throttle", "DELETE /api/v1/queues/emails.send/throttle"],
+    [
+      "queue set-throttle emails.send --remove",
+      "Queue emails.send: no throttle",
+      "DELETE /api/v1/queues/emails.send/throttle",
+    ],
+    [
+      "queue set-throttle emails.send none",
+      "Queue emails.send: no throttle",
+      "DELETE /api/v1/queues/emails.send/throttle",
+    ],
   ];
   for (const [line, said, call] of cases) {
     server.seen.length = 0;
@@ -124,14 +132,14 @@ test("verbs over queues", async () => {
     err: "error: use --confirm to delete queue emails.send and all its jobs\n",
   });
   for (const line of [
-    "concurrency emails.send x",
-    "throttle emails.send 5",
-    "throttle emails.send 0 1s",
-    "throttle emails.send 5 2d",
-    "throttle emails.send 5 25h",
-    "throttle emails.send 5 --remove",
-    "throttle emails.send none 1s",
-    "throttle emails.send none --remove",
+    "queue set-concurrency emails.send x",
+    "queue set-throttle emails.send 5",
+    "queue set-throttle emails.send 0 1s",
+    "queue set-throttle emails.send 5 2d",
+    "queue set-throttle emails.send 5 25h",
+    "queue set-throttle emails.send 5 --remove",
+    "queue set-throttle emails.send none 1s",
+    "queue set-throttle emails.send none --remove",
   ]) {
     expect([line, (await corvo(line)).code]).toEqual([line, 2]);
   }
@@ -163,7 +171,7 @@ test("on a terminal: questions before deleting, and a slip in a queue's name is 
   const slip = await corvo("pause email.send", { tty: true, env: { NO_COLOR: "1" } });
   expect(slip.code).toBe(3);
   expect(slip.err).toBe(
-    `error: no queue “email.send” on ${server.url}\nhint:  did you mean “emails.send”?   ·   list queues: corvo queues   ·   use the new name anyway: corvo pause email.send -y\n`,
+    `error: no queue “email.send” on ${server.url}\nhint:  did you mean “emails.send”?   ·   list queues: corvo queue list   ·   use the new name anyway: corvo queue pause email.send -y\n`,
   );
   server.on("POST /api/v1/queues/email.send/pause", 200, { status: "paused" });
   expect((await corvo("pause email.send -y", { tty: true })).code).toBe(0);

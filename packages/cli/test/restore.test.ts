@@ -43,13 +43,13 @@ test("jobs as JSON: finished and held ones are left out unless they are asked fo
 test("an archive is neither made nor restored for one namespace", async () => {
   const around = { env: { CORVO_NAMESPACE: "acme" }, files: { "all.backup": "CORVOSEG" } };
   const refusal = { code: 2, err: expect.stringContaining("or --namespace default to back up everything") };
-  expect(await corvo("backup - --namespace acme")).toMatchObject(refusal);
-  expect(await corvo("backup -", around)).toMatchObject(refusal);
+  expect(await corvo("backup create - --namespace acme")).toMatchObject(refusal);
+  expect(await corvo("backup create -", around)).toMatchObject(refusal);
   expect(await corvo("restore all.backup --yes", around)).toMatchObject({ code: 2 });
   expect(calls()).toEqual([]);
   server.on("GET /api/v1/admin/backup", 200, "{}");
   for (const flags of ["--namespace default", "--format json"])
-    expect(await corvo(`backup - ${flags}`, around)).toMatchObject({ code: 0 });
+    expect(await corvo(`backup create - ${flags}`, around)).toMatchObject({ code: 0 });
   // Each backup is followed by a request for the status.
   const namespaces = server.seen.map(({ headers }) => headers["x-corvo-namespace"]);
   expect(namespaces).toEqual(["default", "default", "acme", "acme"]);

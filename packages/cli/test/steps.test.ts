@@ -27,28 +27,28 @@ test("an operator sees what a job waits for, signals it, answers it, and retries
     { name: "review", wait: { question: "Ship it?" } },
   ];
   await server.rest.post("steps", { updates: [{ ...lease, steps }] });
-  expect((await corvo(`steps ${id}`)).out).toMatch(
+  expect((await corvo(`job steps ${id}`)).out).toMatch(
     /waiting for signal paid until .*\nquote +run +completed +250ms +40\n.*asking "Ship it\?" until/,
   );
 
-  expect((await corvo("signal --queue orders 1042 paid 12345678901234567890")).out).toContain(
+  expect((await corvo("job signal --queue orders 1042 paid 12345678901234567890")).out).toContain(
     "received by step payment",
   );
-  expect((await corvo(`signal ${id} late`)).out).toContain("kept until a step waits for it");
-  const [holdId] = /hold_\w+/.exec((await corvo(`steps ${id}`)).err)!;
+  expect((await corvo(`job signal ${id} late`)).out).toContain("kept until a step waits for it");
+  const [holdId] = /hold_\w+/.exec((await corvo(`job steps ${id}`)).err)!;
   await corvo(`reject ${id} --hold-id ${holdId} --note "Not yet"`);
-  expect(await corvo(`steps ${id}`)).toMatchObject({
+  expect(await corvo(`job steps ${id}`)).toMatchObject({
     out: expect.stringMatching(/rejected.*: Not yet/),
     err: "Unread signals: late\n",
   });
-  expect((await corvo(`steps ${id} -o json`)).out).toContain("12345678901234567890");
-  expect((await corvo(`delete-signals ${id} late`)).out).toBe(`Unread signals deleted from ${id}: 1\n`);
-  expect((await corvo(`steps ${id}`)).err).toBe("");
+  expect((await corvo(`job steps ${id} -o json`)).out).toContain("12345678901234567890");
+  expect((await corvo(`job delete-signals ${id} late`)).out).toBe(`Unread signals deleted from ${id}: 1\n`);
+  expect((await corvo(`job steps ${id}`)).err).toBe("");
 
-  await corvo(`ack ${id}`);
-  expect((await corvo(`signal ${id} late`)).code).toBe(exitCodes.wrongState);
+  await corvo(`job ack ${id}`);
+  expect((await corvo(`job signal ${id} late`)).code).toBe(exitCodes.wrongState);
   await corvo(`retry ${id} --from-step review`);
-  expect((await corvo(`steps ${id} -o name`)).out).toBe("payment\nquote\n");
+  expect((await corvo(`job steps ${id} -o name`)).out).toBe("payment\nquote\n");
 });
 
 test("a retry says whether a call continues its child, and asks before it starts a new one", async () => {
@@ -86,7 +86,7 @@ test("a refunded order needs a choice, and the operator sees which steps run aga
   const bulk = await runCli(["bulk", "retry", "--yes"], { env: { CORVO_SERVER: server.url }, stdin: id });
   expect(bulk.err).toContain("skipped: 1 with completed or compensated steps");
   expect((await server.rest.get(`jobs/${id}/explain`)).json.reasons).toMatchObject([
-    { message: expect.stringContaining("no stock. A plain retry"), remedy: `corvo steps ${id}` },
+    { message: expect.stringContaining("no stock. A plain retry"), remedy: `corvo job steps ${id}` },
   ]);
 
   expect((await corvo(`retry ${id} --from-step ship --dry-run`)).out).toContain(
@@ -99,9 +99,9 @@ test("a refunded order needs a choice, and the operator sees which steps run aga
     err: expect.stringContaining("new key: charge (completed), ship (failed), refund (completed)"),
     asked: [expect.stringContaining("Run 2 completed steps and 1 failed or cancelled step again")],
   });
-  expect((await corvo(`steps ${id} -o name`)).out).toBe("charge\nship\nrefund\n");
+  expect((await corvo(`job steps ${id} -o name`)).out).toBe("charge\nship\nrefund\n");
   expect((await answer("y")).code).toBe(0);
-  expect((await corvo(`steps ${id}`)).out).toBe("No steps\n");
+  expect((await corvo(`job steps ${id}`)).out).toBe("No steps\n");
 });
 
 test("an order whose refund has failed starts over only by force", async () => {
@@ -151,7 +151,7 @@ test("a reviewer reads a question without its control characters, and copies the
   expect(hold.reason).toBe(question);
   expect(inspected).toContain("Refund \\u202e5\\u009b");
   const approve = `approve ${id} --hold-id ${hold.id}`;
-  for (const command of ["explain", "steps", "logs", "wait --for held"]) {
+  for (const command of ["explain", "job steps", "logs", "wait --for held"]) {
     const { out, err } = await corvo(`${command} ${id}`);
     expect(out + err, command).toContain("Refund \\u202e5\\u009b");
     expect(out + err, command).toContain(`corvo ${approve}`);
@@ -164,7 +164,7 @@ test("a reviewer reads a question without its control characters, and copies the
   expect(await corvo(approve)).toMatchObject({ code: 0, err: expect.stringContaining("still held") });
   expect(await corvo(approve)).toMatchObject(rejected);
   expect(await corvo(`reject ${id} --revise --from-start --note again`)).toMatchObject({ code: 0, err: "" });
-  expect((await corvo(`steps ${id}`)).out).toBe("No steps\n");
+  expect((await corvo(`job steps ${id}`)).out).toBe("No steps\n");
 });
 
 test("logs joins streamed text, removes control characters, and follows a job until it finishes", async () => {
@@ -185,7 +185,7 @@ test("logs joins streamed text, removes control characters, and follows a job un
   const draft = ["text      [draft] On", "text      [draft] (started again) On crows"];
   expect(linesOf(await corvo(`logs ${lease.job_id} --step draft`))).toEqual(draft);
 
-  await corvo(`ack ${lease.job_id}`);
+  await corvo(`job ack ${lease.job_id}`);
   expect(linesOf(await following)).toEqual([
     'warn      slow [2J {"ms":900}',
     ...draft,
@@ -199,7 +199,7 @@ test("workflows and queues show the jobs that are waiting at a step", async () =
   const update = { ...(await runningJob("trials")), steps, suspend: { steps: ["remind-7"] } };
   await server.rest.post("steps", { updates: [update] });
   await server.advance(90_000);
-  expect((await corvo("workflows --queue trials")).out).toBe(
+  expect((await corvo("job waiting-steps --queue trials")).out).toBe(
     "QUEUE   STEP      WAITING FOR  JOBS  LONGEST  TYPICAL\ntrials  remind-*  sleep           1      90s      90s\n",
   );
   const lines = (await corvo("queues")).out.split("\n");
@@ -214,7 +214,7 @@ test("an operator sees what a stopped rollback has left, and what a retry would 
   await server.rest.post("steps", { updates: [{ ...lease, steps }] });
   await server.rest.post(`fail/${id}`, { error: "no seats", final: true });
   await corvo(`cancel ${id} --force`);
-  expect(await corvo(`steps ${id}`)).toMatchObject({
+  expect(await corvo(`job steps ${id}`)).toMatchObject({
     out: expect.stringMatching(/~rollback +rollback +started .* after this error: no seats/),
     err: "Not undone yet: hotel, flight\n",
   });

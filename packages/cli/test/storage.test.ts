@@ -16,7 +16,7 @@ test("a queue's retention is shown with the server's defaults and the disk space
   await server.rest.add("mail", { payload: "x".repeat(50_000) });
   expect((await corvo("retention set mail --dead 30d")).out).toBe("Retention of queue mail: dead 30d\n");
   expect((await corvo("retention set mail --completed 90m --max-size 10gb --yes")).code).toBe(0);
-  expect((await corvo("text-index mail on")).out).toBe("Queue mail: text index on\n");
+  expect((await corvo("queue set-text-index mail on")).out).toBe("Queue mail: text index on\n");
   expect((await corvo("retention show mail")).out).toBe(
     [
       "Keep completed jobs: 1h30m",
@@ -49,7 +49,7 @@ test.each([
   ["retention set q", "pass at least one of"],
   ["retention set q --dead 30", '--dead "30" is not a duration'],
   ["retention set q --max-size 10", '--max-size "10" is not a size'],
-  ["text-index q yes", "use one of: on, off"],
+  ["queue set-text-index q yes", "use one of: on, off"],
 ])("corvo %s is a usage error", async (line, message) => {
   expect(await corvo(line)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
 });

@@ -205,5 +205,5 @@ test("queues that were cleared or destroyed by a pattern come back", async () =>
   expect((await corvo("queues --pattern *")).out).toMatch(
     /t\.a .* t\.\* .*3 queues: 3 pending.*Paused patterns: t\.\*/s,
   );
-  expect((await corvo("fetch --pattern * --wait 0")).out).toContain("u.a");
+  expect((await corvo("job fetch --pattern * --wait 0")).out).toContain("u.a");
 });

@@ -218,21 +218,21 @@ test("op: one operation is shown, its jobs listed, cancelled", async () => {
     items: [{ job_id: jobA, outcome: "wrong_state" }],
     cursor: "c",
   });
-  expect((await corvo("op show bulk_1")).out).toBe(
+  expect((await corvo("operation show bulk_1")).out).toBe(
     "Bulk operation bulk_1: retry, running\n4 of 10 jobs processed, 3 changed\nskipped: 1 wrong state\n",
   );
-  expect(await corvo("op items bulk_1 --outcome wrong_state --limit 1")).toMatchObject({
+  expect(await corvo("operation items bulk_1 --outcome wrong_state --limit 1")).toMatchObject({
     out: expect.stringContaining(`${jobA}  wrong_state\n`),
     err: "note: only 1 are shown; --limit shows more, and --cursor c shows the next page\n",
   });
-  expect((await corvo("op cancel bulk_1")).out).toBe("Bulk operation bulk_1 cancelled\n");
-  const left = await corvo("op watch bulk_1", {
+  expect((await corvo("operation cancel bulk_1")).out).toBe("Bulk operation bulk_1 cancelled\n");
+  const left = await corvo("operation watch bulk_1", {
     interruptWhen: ({ err }) => err.includes("4/10"),
     tty: true,
     columns: 100,
   });
   expect(left).toMatchObject({
     code: 130,
-    err: expect.stringMatching(/retry 4\/10 ▓▓▓▓░░░░░░ 40%[\s\S]*corvo op watch bulk_1/),
+    err: expect.stringMatching(/retry 4\/10 ▓▓▓▓░░░░░░ 40%[\s\S]*corvo operation watch bulk_1/),
   });
 });

@@ -49,8 +49,8 @@ test("the root cause is the job that needs someone to act, and its remedy works"
   const scoped = await server.rest.with({ "x-api-key": key }).get(`jobs/${second}/explain`);
   expect([scoped.status, scoped.json.root_cause]).toEqual([200, undefined]);
 
-  await corvo(`ack ${mail}`);
-  expect((await explain(mail)).reasons[0].remedy).toBe(`corvo steps ${first}`);
+  await corvo(`job ack ${mail}`);
+  expect((await explain(mail)).reasons[0].remedy).toBe(`corvo job steps ${first}`);
 });
 
 test("a retry that would cause a deadlock is neither recommended nor accepted", async () => {
@@ -70,7 +70,7 @@ test("a retry that would cause a deadlock is neither recommended nor accepted", 
   });
   for (const line of [`cancel ${last}`, `retry ${middle}`, `retry ${last}`]) expect((await corvo(line)).code).toBe(0);
 
-  await corvo(`ack ${(await admin().take("ordered")).job_id}`);
+  await corvo(`job ack ${(await admin().take("ordered")).job_id}`);
   expect((await explain(first)).reasons).toEqual([expect.not.objectContaining({ remedy: expect.anything() })]);
 });
 

@@ -19,14 +19,14 @@ const run = (line: string, env = {}) => runCli(shellWords(line), { env: { CORVO_
 const corvo = async (line: string) => expect(await run(line), line).toMatchObject({ code: 0 });
 
 test.each([
-  ["keys create t --role admin --in-namespace ''", "--in-namespace is empty"],
-  ["keys create t --queues=", "--queues is empty"],
-  ["keys create t --expires-at ' '", "--expires-at is empty"],
+  ["key create t --role admin --in-namespace ''", "--in-namespace is empty"],
+  ["key create t --queues=", "--queues is empty"],
+  ["key create t --expires-at ' '", "--expires-at is empty"],
   ["bulk delete --namespace '' --state pending --yes", "--namespace is empty"],
   ["-n '' bulk delete --state pending --yes", "--namespace is empty"],
   ["bulk delete --where '' --state pending --yes", "--where is empty"],
   ["bulk delete --state pending --yes --note --dry-run", "--note has no value before --dry-run"],
-  ["keys create t --queues --role=worker", "--queues has no value before --role=worker"],
+  ["key create t --queues --role=worker", "--queues has no value before --role=worker"],
   ["webhook set https://example.com --event dead --event ''", "--event is empty"],
   ["webhook set https://example.com --secret ''", "--secret is empty"],
   ["webhook redeliver wh_1 ''", "<event> is empty"],

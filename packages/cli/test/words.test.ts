@@ -29,7 +29,7 @@ test("a slip in a word of a filter is refused: the server would pass over it, an
 });
 
 test("an event type that is not known here is only remarked on: a newer server may have it", async () => {
-  const { code, err } = await corvo("webhook set https://hooks.example.com/corvo --event faild --event '*'");
+  const { code, err } = await corvo("event list --type faild");
   expect({ code, err }).toEqual({
     code: 0,
     err: 'note: event type "faild" is unknown; did you mean failed?\n',
@@ -51,7 +51,7 @@ test("areas with error codes of their own: what is wrong is a matter of usage, w
   });
   expect(await corvo("schedule run nope")).toMatchObject({
     code: 3,
-    err: 'error: schedule "nope" not found\nhint:  list them with: corvo schedules\n',
+    err: 'error: schedule "nope" not found\nhint:  list them with: corvo schedule list\n',
   });
   server.on("GET /api/v1/chains/nope", 404, { error: 'chain "nope" not found', code: "NOT_FOUND" });
   expect(await corvo("chain show nope")).toMatchObject({
@@ -69,15 +69,15 @@ test("areas with error codes of their own: what is wrong is a matter of usage, w
 });
 
 test("a key is meant by name, hash or text; one that does not exist is not revoked without a word", async () => {
-  await corvo("keys revoke mail-worker -y");
+  await corvo("key revoke mail-worker -y");
   expect(calls()).toEqual(["GET /api/v1/auth/keys", "DELETE /api/v1/auth/keys"]);
   expect(server.seen[1].body).toBe(`{"key_hash":"${"0".repeat(64)}","by_name":"mail-worker"}`);
-  expect(await corvo("keys revoke nobody -y")).toMatchObject({
+  expect(await corvo("key revoke nobody -y")).toMatchObject({
     code: 3,
     out: "",
     err: expect.stringContaining('there is no key with the name, hash or secret "nobody"'),
   });
-  for (const line of ["keys roles nobody", "keys assign nobody operator", "keys unassign nobody operator"]) {
+  for (const line of ["key roles nobody", "key assign nobody operator", "key unassign nobody operator"]) {
     server.seen.length = 0;
     expect(await corvo(line)).toMatchObject({
       code: 3,
@@ -96,7 +96,7 @@ test("a key is meant by name, hash or text; one that does not exist is not revok
   };
   server.on("GET /api/v1/auth/keys", 200, [one, { ...one, key_hash: "b" }]);
   server.seen.length = 0;
-  expect(await corvo("keys revoke twin")).toMatchObject({
+  expect(await corvo("key revoke twin")).toMatchObject({
     code: 3,
     err: expect.stringContaining("2 keys have the name"),
   });
@@ -104,7 +104,7 @@ test("a key is meant by name, hash or text; one that does not exist is not revok
 });
 
 test("the server is told when a key was given by its name, which may be the text of another one", async () => {
-  for (const key of ["mail-worker", "0".repeat(64)]) await corvo(`keys revoke ${key} -y`);
+  for (const key of ["mail-worker", "0".repeat(64)]) await corvo(`key revoke ${key} -y`);
   const revocations = server.seen.filter(({ method }) => method === "DELETE");
   expect(revocations.map(({ body }) => JSON.parse(body).by_name)).toEqual(["mail-worker", undefined]);
 });
@@ -112,7 +112,7 @@ test("the server is told when a key was given by its name, which may be the text
 test("the text of a generated key is never taken for the name of another one", async () => {
   const leaked = `corvo_${"x".repeat(43)}`;
   server.on("GET /api/v1/auth/keys", 200, [{ key_hash: "a", name: leaked }]);
-  await corvo(`keys revoke ${leaked} -y`);
+  await corvo(`key revoke ${leaked} -y`);
   expect(server.seen.findLast(({ method }) => method === "DELETE")?.body).toContain(leaked);
 });
 
@@ -123,17 +123,17 @@ test("a key of the caller itself, given by its text, is revoked although the cal
       .writeHead(looks++ === 0 ? 200 : 401)
       .end(looks === 1 ? "[]" : '{"error":"invalid API key","code":"UNAUTHORIZED"}'),
   );
-  expect(await corvo("keys revoke corvo_own -y")).toMatchObject({ code: 0, out: "Key revoked\n" });
+  expect(await corvo("key revoke corvo_own -y")).toMatchObject({ code: 0, out: "Key revoked\n" });
 });
 
 test("a role must exist, where the caller may look", async () => {
-  expect(await corvo("keys create x --role opertor")).toMatchObject({
+  expect(await corvo("key create x --role opertor")).toMatchObject({
     code: 2,
     err: expect.stringContaining("did you mean operator?"),
   });
-  expect(await corvo("keys create x --role pauser")).toMatchObject({ code: 0 });
+  expect(await corvo("key create x --role pauser")).toMatchObject({ code: 0 });
   server.on("GET /api/v1/auth/roles", 403, { error: "insufficient role permissions", code: "FORBIDDEN" });
-  expect(await corvo("keys create x --role opertor")).toMatchObject({ code: 0 });
+  expect(await corvo("key create x --role opertor")).toMatchObject({ code: 0 });
 });
 
 test("help about a topic; a word that is neither command nor topic is an error", async () => {
@@ -141,10 +141,10 @@ test("help about a topic; a word that is neither command nor topic is an error",
   expect(await corvo("help exitcodes")).toMatchObject({
     code: 2,
     out: "",
-    err: expect.stringContaining("did you mean exit-codes?"),
+    err: expect.stringContaining("did you mean corvo help exit-codes?"),
   });
-  expect((await corvo("help queues")).out).toMatch(/^Examples:\n {2}corvo queues\n/m);
-  expect((await corvo("--help")).out).toMatch(/Learn more:.*output.*filters.*environment.*exit-codes/s);
+  expect((await corvo("help queues")).out).toMatch(/^Examples:\n {2}corvo queue list\n/m);
+  expect((await corvo("--help")).out).toMatch(/topics: exit-codes, environment, filters, output/s);
 });
 
 test("held -o wide says why", async () => {

@@ -44,7 +44,7 @@ it("every page copies what it shows as a command and for curl with one key, and 
       expect.stringMatching(/^corvo /),
       expect.stringMatching(/^curl http/),
     ]);
-    lines.push(command === "corvo tail" ? "corvo tail --after 0 --limit 1" : command, curl);
+    lines.push(command === "corvo event tail" ? "corvo event tail --after 0 --limit 1" : command, curl);
   }
   const results = await Promise.all(
     lines.map((line) =>
@@ -146,7 +146,7 @@ it("copies where browsers have no clipboard, as over plain HTTP", async () => {
   const field = page.getByLabel("Filter by name");
   await field.focus();
   await page.keyboard.press("Control+V");
-  await expect.poll(() => field.inputValue()).toBe("corvo queues");
+  await expect.poll(() => field.inputValue()).toBe("corvo queue list");
 });
 
 it("the command for many jobs has the pace and the note of its dialog", async () => {

@@ -30,7 +30,7 @@ it("commands and forms mean the namespace, the key and the queues that the page 
   await visit("api-keys");
   await choose(page, "ada", "Delete");
   const [{ key_hash }] = (await rest.get("auth/keys", acme)).json;
-  expect(await command()).toBe(`corvo keys revoke ${key_hash} -y -n acme`);
+  expect(await command()).toBe(`corvo key revoke ${key_hash} -y -n acme`);
 
   await visit("webhooks");
   await choose(page, hook, "Edit");

@@ -19,7 +19,7 @@ const emergencyVerbs: ReadonlySet<Verb> = new Set([
 export function logFullRefusal({ verb, body }: Command, roomBytes = Number.POSITIVE_INFINITY): Refusal | undefined {
   if (body.length <= roomBytes || emergencyVerbs.has(verb)) return undefined;
   const message =
-    "The data disk is full and its reserved space is used up. Free space with `corvo purge`, or enlarge the disk.";
+    "The data disk is full and its reserved space is used up. Free space with `corvo job purge`, or enlarge the disk.";
   return refuse("DISK_FULL", message, { retryAfterMs: 1000 });
 }
 
@@ -50,7 +50,7 @@ export class Capacity {
     if (this.diskPressure())
       return refuse(
         "DISK_FULL",
-        "The data disk is full, so new jobs are rejected. Free space with `corvo purge`, or enlarge the disk.",
+        "The data disk is full, so new jobs are rejected. Free space with `corvo job purge`, or enlarge the disk.",
         {
           retryAfterMs: 1000,
         },

@@ -19,7 +19,7 @@ test("events as a list, webhooks and explain, as a program sees them", async () 
   await client.pauseQueue("mail");
   expect((await client.explain(id)).reasons[0]).toMatchObject({
     code: "queue_paused",
-    remedy: "corvo resume mail",
+    remedy: "corvo queue resume mail",
     at: expect.any(Date),
   });
 

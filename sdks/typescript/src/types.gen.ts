@@ -3170,8 +3170,8 @@ export interface WebhookOptions extends ChangeOptions {
   /** The ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID. */
   id?: string;
   /**
-   * The event types to send, such as `completed` or `dead`. The default is `*`, which means all types. The list
-   * can have at most 64 items.
+   * The event types to send, such as `completed` or `dead`. The default is `*`, which means all types. An
+   * unknown type is rejected. The list can have at most 64 items.
    */
   events?: readonly string[];
   /**

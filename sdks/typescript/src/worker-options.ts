@@ -28,7 +28,7 @@ export interface WorkerOptions {
    * lease after a third of its duration. Default: 60.
    */
   leaseSeconds?: number;
-  /** The worker's name in the dashboard and in `corvo workers`, at most 255 bytes. Default: `host:pid`. */
+  /** The worker's name in the dashboard and in `corvo worker list`, at most 255 bytes. Default: `host:pid`. */
   workerId?: string;
   /** The host name that is shown for this worker, at most 255 bytes. Default: this machine's name. */
   hostname?: string;

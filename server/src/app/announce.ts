@@ -58,7 +58,7 @@ export function warnIfShardsAreIdle({ shards, namespaces, membership, log }: Nod
   if (shards.length === 1 || membership?.receivesCopy || namespaces.byShard().flat().length > 1) return;
   log.warn("this server has several shards but only one namespace, so only shard 0 is used", {
     shards: shards.length,
-    hint: "each namespace is stored in one shard; to spread the load, give each application its own namespace with corvo namespaces create NAME",
+    hint: "each namespace is stored in one shard; to spread the load, give each application its own namespace with corvo namespace create NAME",
   });
 }
 
@@ -81,7 +81,7 @@ function isEverywhere({ address }: AddressInfo): boolean {
 
 function warnUnauthenticated(addresses: readonly AddressInfo[], { insecureOpen }: ServerOptions, log: Log): void {
   const hint =
-    "to turn on authentication, run corvo keys create admin --role admin; every request then needs an API key";
+    "to turn on authentication, run corvo key create admin --role admin; every request then needs an API key";
   if (!insecureOpen)
     return log.info("authentication is off: local clients have admin access, and remote clients are blocked", { hint });
   const hosts = new Set(addresses.map(({ address }) => address));

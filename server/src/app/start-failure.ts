@@ -145,7 +145,7 @@ function ofContent(cause: Error, dataDir: string): StartFailure | undefined {
   if (/the data directory has one shard/.test(message))
     return {
       message,
-      hint: "to split the data into shards, run corvo backup FILE, then corvo restore FILE --data-dir NEW --raft-shards N",
+      hint: "to split the data into shards, run corvo backup create FILE, then corvo restore FILE --data-dir NEW --raft-shards N",
     };
   if (/--raft-shards/.test(message))
     return {

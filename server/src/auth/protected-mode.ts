@@ -28,7 +28,7 @@ export class ProtectedMode {
     if (source === undefined) return undefined;
     return rejected(
       "PROTECTED_MODE",
-      `Authentication is off, so this server only accepts requests from its own machine, but this request ${source}. Create an API key on that machine (corvo keys create admin --role admin) and send it with your requests, or start the server with --insecure-open.`,
+      `Authentication is off, so this server only accepts requests from its own machine, but this request ${source}. Create an API key on that machine (corvo key create admin --role admin) and send it with your requests, or start the server with --insecure-open.`,
     );
   }
 

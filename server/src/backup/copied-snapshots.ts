@@ -25,7 +25,7 @@ export async function restoreCopiedSnapshots(
   const names = await copiedSnapshots(disk);
   if (options.shards > 1 && names.length > 0)
     throw new Error(
-      "Cannot restore several shards from copied snapshots, because they were taken at different moments. Restore a file created by `corvo backup` instead.",
+      "Cannot restore several shards from copied snapshots, because they were taken at different moments. Restore a file created by `corvo backup create` instead.",
     );
   const dir = join(root, staging);
   for (const name of names) {

@@ -122,7 +122,7 @@ export class Forwarding implements Placement {
     }
     return rejected(
       "NOT_LEADER",
-      "This node cannot catch up with a leader, so its backup could lack recent jobs. Use another node. To save this node's data anyway, run corvo backup --allow-stale, or send the header X-Corvo-Allow-Stale: 1.",
+      "This node cannot catch up with a leader, so its backup could lack recent jobs. Use another node. To save this node's data anyway, run corvo backup create --allow-stale, or send the header X-Corvo-Allow-Stale: 1.",
     );
   }
 

@@ -116,7 +116,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} has had no backup for {{ $value | humanizeDuration }}."
-          description: "Check the cron job or timer that runs corvo backup."
+          description: "Check the cron job or timer that runs corvo backup create."
           runbook_url: docs/operations/troubleshooting.md#the-last-backup-is-old
 
       - alert: CorvoBackupFailing
@@ -194,7 +194,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Jobs in queue {{ $labels.queue }} are failing permanently."
-          description: 'About {{ $value | printf "%.0f" }} jobs died in the last 15 minutes. Run corvo errors to see why.'
+          description: 'About {{ $value | printf "%.0f" }} jobs died in the last 15 minutes. Run corvo error list to see why.'
           runbook_url: docs/operations/troubleshooting.md#jobs-are-dying
 
       # A job that crashes its worker does so on each of its three attempts.

@@ -62,7 +62,7 @@ spec:
                 - |
                   rm -f unverified.backup
                   code=0
-                  corvo backup unverified.backup || code=$?
+                  corvo backup create unverified.backup || code=$?
                   [ "$code" = 0 ] || [ "$code" = 7 ] || exit "$code"
                   corvo verify unverified.backup
                   mv unverified.backup "corvo-$(date -u +%Y%m%dT%H%M%SZ).backup"

@@ -321,7 +321,7 @@ type SetWebhookRequest struct {
 	// network addresses are rejected, unless the server was started with `--webhook-allow-private`.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
 	// The event types to send, such as `completed` or `dead`. The names are not case-sensitive. The default is `*`, which
-	// means all types.
+	// means all types. An unknown type is rejected.
 	Events []string `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
 	// A secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send an empty string to remove
 	// the secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the `webhook-signature`

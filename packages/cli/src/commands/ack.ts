@@ -13,13 +13,13 @@ const leaseFields = ["worker_id", "attempt"];
 
 const fence: FieldOverride = {
   description:
-    "fencing token printed by corvo fetch; the request is rejected if the job has been leased again since (default: apply to the current lease)",
+    "fencing token printed by corvo job fetch; the request is rejected if the job has been leased again since (default: apply to the current lease)",
   // A token has 64 bits, which is more than a JavaScript number can hold.
   parse(given) {
     if (/^(0|[1-9][0-9]{0,19})$/.test(given) && BigInt(given) < 2n ** 64n) return new RawJson(given);
     throw usageFailure(
       `--fence "${given}" is not a fencing token`,
-      "use the number in the FENCE column of corvo fetch",
+      "use the number in the FENCE column of corvo job fetch",
     );
   },
 };
@@ -33,9 +33,9 @@ export const ack = rpcCommand("ack", {
   command: "ack <job...>",
   summary: "mark fetched jobs as completed",
   examples: [
-    "corvo ack job_18a3f7c2e41b9a000000000c41 --fence 7",
-    `corvo ack job_18a3f7c2e41b9a000000000c41 --fence 7 --result '{"message_id": "a1"}'`,
-    "corvo fetch emails.send --count 10 -o name | corvo ack -",
+    "corvo job ack job_18a3f7c2e41b9a000000000c41 --fence 7",
+    `corvo job ack job_18a3f7c2e41b9a000000000c41 --fence 7 --result '{"message_id": "a1"}'`,
+    "corvo job fetch emails.send --count 10 -o name | corvo job ack -",
   ],
   omit: [...leaseFields, "trace", "ack_status", "step_status", "exit_reason"],
   inline: { usage: "" },
@@ -66,10 +66,10 @@ export const fail = rpcCommand("fail", {
   command: "fail <job> <error>",
   summary: "report that a fetched job has failed",
   examples: [
-    `corvo fail job_18a3f7c2e41b9a000000000c41 "SMTP 535 auth failed" --fence 7`,
-    `corvo fail job_18a3f7c2e41b9a000000000c41 "crashed" --backtrace @trace.txt`,
-    `corvo fail job_18a3f7c2e41b9a000000000c41 "rate limited" --retry-after 90s`,
-    `corvo fail job_18a3f7c2e41b9a000000000c41 "card declined" --final -o json`,
+    `corvo job fail job_18a3f7c2e41b9a000000000c41 "SMTP 535 auth failed" --fence 7`,
+    `corvo job fail job_18a3f7c2e41b9a000000000c41 "crashed" --backtrace @trace.txt`,
+    `corvo job fail job_18a3f7c2e41b9a000000000c41 "rate limited" --retry-after 90s`,
+    `corvo job fail job_18a3f7c2e41b9a000000000c41 "card declined" --final -o json`,
   ],
   notes: ["Corvo retries the job after its backoff delay. If this was the last attempt, the job becomes dead."],
   omit: leaseFields,
@@ -91,10 +91,10 @@ export const release = rpcCommand("release", {
   command: "release <job...>",
   summary: "return fetched jobs to their queue without using up an attempt",
   examples: [
-    "corvo release job_18a3f7c2e41b9a000000000c41 --fence 7",
-    `corvo release job_18a3f7c2e41b9a000000000c41 --checkpoint '{"page": 3}'`,
-    `corvo release job_18a3f7c2e41b9a000000000c41 --delay 10m --reason "not paid yet"`,
-    "corvo release job_18a3f7c2e41b9a000000000c41 --cancel -o json",
+    "corvo job release job_18a3f7c2e41b9a000000000c41 --fence 7",
+    `corvo job release job_18a3f7c2e41b9a000000000c41 --checkpoint '{"page": 3}'`,
+    `corvo job release job_18a3f7c2e41b9a000000000c41 --delay 10m --reason "not paid yet"`,
+    "corvo job release job_18a3f7c2e41b9a000000000c41 --cancel -o json",
   ],
   notes: ["The job becomes pending again, ahead of other jobs with the same priority. Use --delay to postpone it."],
   omit: [...leaseFields, "count_attempt", "unstarted", "between_steps"],
@@ -107,9 +107,9 @@ export const step = rpcCommand("step", {
   command: "step <job>",
   summary: "complete a fetched job and enqueue follow-up jobs in one atomic step",
   examples: [
-    `corvo step job_18a3f7c2e41b9a000000000c41 --fence 7 --result '{"ok": true}' --job '{"queue": "emails.send", "payload": {"n": 1}}'`,
-    `corvo step job_18a3f7c2e41b9a000000000c41 --keep --checkpoint '{"page": 3}' --usage '{"model": "m", "cost_usd": 0.02}'`,
-    "corvo step job_18a3f7c2e41b9a000000000c41 --request-id once -o json",
+    `corvo job step job_18a3f7c2e41b9a000000000c41 --fence 7 --result '{"ok": true}' --job '{"queue": "emails.send", "payload": {"n": 1}}'`,
+    `corvo job step job_18a3f7c2e41b9a000000000c41 --keep --checkpoint '{"page": 3}' --usage '{"model": "m", "cost_usd": 0.02}'`,
+    "corvo job step job_18a3f7c2e41b9a000000000c41 --request-id once -o json",
   ],
   notes: [
     "New jobs become children of the fetched job unless they set parent_id. If any new job is rejected, nothing changes.",

@@ -16,7 +16,7 @@ export const replay: CommandSpec = {
   args: "<job>",
   summary: "rerun an agent job from one of its iterations",
   mutates: true,
-  examples: [`corvo replay ${exampleId} --from 2`, `corvo replay ${exampleId} --from 2 -o name`],
+  examples: [`corvo job replay ${exampleId} --from 2`, `corvo job replay ${exampleId} --from 2 -o name`],
   flags: [
     {
       flags: "--from <n>",
@@ -29,7 +29,7 @@ export const replay: CommandSpec = {
   ],
   async run(session, [job], flags) {
     const from = flagValue(flags, "from") ?? "0";
-    if (!/^[1-9][0-9]{0,6}$/.test(from)) throw usageFailure("--from must be > 0", `corvo replay ${job} --from 1`);
+    if (!/^[1-9][0-9]{0,6}$/.test(from)) throw usageFailure("--from must be > 0", `corvo job replay ${job} --from 1`);
     const id = await singleJobId(session, job);
     const request = { job_id: id, from: Number(from), request_id: flags.requestId };
     const response = await session.client.call("replayJob", request);
@@ -43,7 +43,7 @@ export const replay: CommandSpec = {
 export const iterations = rpcCommand("listIterations", {
   command: "iterations <job>",
   summary: "show the iterations of an agent job",
-  examples: [`corvo iterations ${exampleId}`, `corvo iterations ${exampleId} -o wide`],
+  examples: [`corvo job iterations ${exampleId}`, `corvo job iterations ${exampleId} -o wide`],
   table: (session) => ({
     empty: "No iterations",
     plain: ({ iteration, status, cost_usd: cost = 0, hold_reason: hold }) =>
@@ -66,7 +66,7 @@ export const held: CommandSpec = {
   summary: "list jobs that are waiting for approval or held by a budget",
   watch: true,
   list: true,
-  examples: ["corvo held", "corvo held -o wide", "corvo held -o name | corvo explain -"],
+  examples: ["corvo job held", "corvo job held -o wide", "corvo job held -o name | corvo explain -"],
   notes: [
     "Use -o wide to see each job's first hold, and pass its ID to corvo approve or corvo reject as --hold-id. corvo explain shows all of a job's holds, each with a command that you can copy.",
   ],

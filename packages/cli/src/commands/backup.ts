@@ -1,4 +1,4 @@
-// `corvo backup` saves a server's data to a file, and `corvo restore` loads it into a server or a data directory.
+// `corvo backup create` saves a server's data to a file, and `corvo restore` loads it into a server or a data directory.
 
 import type { GetClusterStatusResponse } from "@corvo/gen/corvo/rest-types.js";
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
@@ -14,19 +14,19 @@ import {
 } from "./continuous-backup.js";
 
 const shardingNote =
-  "Each namespace is stored in one shard. Run corvo namespaces list to see which. The number of shards cannot be changed again.";
+  "Each namespace is stored in one shard. Run corvo namespace list to see which. The number of shards cannot be changed again.";
 
 /** How long a node tries to catch up with its leader before it rejects a backup. */
 const catchUpMs = 10_000;
 
 export const backup: CommandSpec = {
-  name: "backup",
+  name: "create",
   args: "<file>",
   summary: "back up a running server to a file",
   examples: [
-    "corvo backup corvo.backup",
-    "corvo backup jobs.json --format json",
-    "corvo backup - --format json | jq .jobs",
+    "corvo backup create corvo.backup",
+    "corvo backup create jobs.json --format json",
+    "corvo backup create - --format json | jq .jobs",
   ],
   flags: [
     {
@@ -177,7 +177,7 @@ export const restore: CommandSpec = {
     "Restoring a full backup replaces all data on the server. You are asked to confirm, and scripts must pass --yes. The previous data is kept in the before-restore subdirectory of the server's data directory.",
     "Corvo verifies the whole file first, so a corrupt backup changes nothing. Use --dry-run to run only that check.",
     "The restored node becomes a single-node cluster. API keys that were revoked after the backup was taken become valid again.",
-    "Restoring a JSON export (from corvo backup --format json) adds its jobs to the server as new jobs. Finished and held jobs are skipped by default. Use --state dead to run the dead jobs again. Held and rejected jobs that you include are imported as held.",
+    "Restoring a JSON export (from corvo backup create --format json) adds its jobs to the server as new jobs. Finished and held jobs are skipped by default. Use --state dead to run the dead jobs again. Held and rejected jobs that you include are imported as held.",
     continuousBackupNote,
   ],
   async run(session, [path], flags) {

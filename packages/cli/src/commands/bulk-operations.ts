@@ -1,4 +1,4 @@
-// `corvo op` inspects, watches and cancels a bulk operation that runs in the background.
+// `corvo operation` inspects, watches and cancels a bulk operation that runs in the background.
 
 import type { BulkTask } from "@corvo/gen/corvo/rest-types.js";
 import type { CommandGroup, CommandSpec } from "../core/command.js";
@@ -52,7 +52,7 @@ export async function watchOperation(session: Session, id: string): Promise<numb
     await io.sleep(200, end);
     if (end.aborted) {
       session.note(
-        `${io.stderrIsTty ? "\n" : ""}the operation continues on the server: corvo op watch ${id}   ·   stop it: corvo op cancel ${id}`,
+        `${io.stderrIsTty ? "\n" : ""}the operation continues on the server: corvo operation watch ${id}   ·   stop it: corvo operation cancel ${id}`,
       );
       return exitCodes.interrupted;
     }
@@ -72,7 +72,7 @@ function progressLine(task: BulkTask, elapsedMs: number): string {
 const show = rpcCommand("getBulkTask", {
   command: "show <operation=id>",
   summary: "show the progress of a bulk operation, and why jobs were skipped",
-  examples: [`corvo op show ${exampleOperation}`],
+  examples: [`corvo operation show ${exampleOperation}`],
   print(task, session) {
     session.line(`Bulk operation ${task.id}: ${task.action}, ${task.status}`);
     session.line(`${task.processed} of ${plural(task.total, "job")} processed, ${task.affected} changed`);
@@ -85,7 +85,7 @@ const watch: CommandSpec = {
   name: "watch",
   args: "<operation>",
   summary: "show a bulk operation's progress until it finishes",
-  examples: [`corvo op watch ${exampleOperation}`],
+  examples: [`corvo operation watch ${exampleOperation}`],
   notes: ["Pressing Ctrl-C stops watching, but the operation continues on the server."],
   run: (session, [id]) => watchOperation(session, id),
 };
@@ -93,14 +93,13 @@ const watch: CommandSpec = {
 const cancel = rpcCommand("cancelBulkTask", {
   command: "cancel <operation=id>",
   summary: "stop a bulk operation without undoing the changes it has made",
-  examples: [`corvo op cancel ${exampleOperation}`],
+  examples: [`corvo operation cancel ${exampleOperation}`],
   success: ({ status }, { request }) =>
     `Bulk operation ${request.id} ${status === "cancelled" ? status : `has already finished: ${status}`}`,
 });
 
 export const operationGroup: CommandGroup = {
-  name: "op",
-  aliases: ["operation"],
-  summary: "inspect, watch or cancel a bulk operation",
-  subcommands: [show, declared("op items"), watch, cancel],
+  name: "operation",
+  summary: "inspect, watch or cancel the operations that corvo bulk starts",
+  subcommands: [declared("operation list"), show, declared("operation items"), watch, cancel],
 };

@@ -61,7 +61,7 @@ export const bulk: CommandSpec = {
   notes: [
     "The action is retry, delete, cancel, move, requeue, change_priority, hold, approve or reject. Jobs whose state does not allow the action are skipped.",
     "If you select jobs with a filter, Corvo first shows how many match. It then changes exactly those jobs, even if more start to match in the meantime. Use --dry-run to see the matches without changing them.",
-    "On a terminal, you are asked to confirm before the matching jobs are changed, unless you pass --yes. A script must pass --yes to delete jobs by filter, or to cancel or reject jobs by a filter that names no queue. If you saved this server with corvo context add --production, a script needs --yes for every filter.",
+    "On a terminal, you are asked to confirm before the matching jobs are changed, unless you pass --yes. A script must pass --yes to delete jobs by filter, or to cancel or reject jobs by a filter that names no queue. If you saved this server with corvo context set --production, a script needs --yes for every filter.",
     "Without a filter, the jobs are read from standard input: either one ID per line, or the output of corvo search.",
   ],
   async run(session, [named], flags) {

@@ -142,7 +142,7 @@ function printShards(session: Session, shards: readonly ShardStatus[]): void {
   printTable(session, columns, shards);
 }
 
-/** A shard can have thousands of namespaces. `corvo namespaces list` shows all of them. */
+/** A shard can have thousands of namespaces. `corvo namespace list` shows all of them. */
 function namespacesText(names: readonly string[]): string {
   const more = names.length - namespacesShown;
   return `${names.slice(0, namespacesShown).join(", ") || "-"}${more > 0 ? ` and ${more} more` : ""}`;

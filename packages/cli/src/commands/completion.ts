@@ -1,6 +1,6 @@
 // `corvo completion` generates shell completion scripts from the command declarations.
 
-import { type AnyCommand, type CommandSpec, isGroup, leaves } from "../core/command.js";
+import { type AnyCommand, type CommandSpec, isGroup, leaves, taughtWords } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
 
 const commonFlags = [
@@ -56,19 +56,14 @@ function flagsOf(spec: CommandSpec): string[] {
 }
 
 const takesQueue = (spec: CommandSpec): boolean => /queue/.test(spec.usage ?? spec.args ?? "");
-const namesOf = (command: AnyCommand): string[] => [command.name, ...(command.aliases ?? [])];
 
 function bash(commands: readonly AnyCommand[]): string {
   const groups = commands.filter(isGroup);
   const subs = groups.map(
-    (group) => `    ${namesOf(group).join("|")}) subs="${group.subcommands.map((spec) => spec.name).join(" ")}" ;;`,
+    (group) => `    ${group.name}) subs="${group.subcommands.map((spec) => spec.name).join(" ")}" ;;`,
   );
   const cases = leaves(commands).map(({ path, spec }) => {
-    const first = commands.find((command) => command.name === path[0]) as AnyCommand;
-    const heads =
-      path.length === 1
-        ? namesOf(first)
-        : namesOf(first).flatMap((head) => namesOf(spec).map((name) => `${head} ${name}`));
+    const heads = [path.join(" "), spec.shortName, spec.legacyName].filter((head) => head !== undefined);
     return `    ${heads.map((head) => `"${head}"`).join("|")}) words="${flagsOf(spec).join(" ")}" queues=${takesQueue(spec) ? 1 : ""} ;;`;
   });
   return `_corvo() {
@@ -81,7 +76,9 @@ ${subs.join("\n")}
 ${cases.join("\n")}
   esac
   if [ "$COMP_CWORD" -eq 1 ]; then
-    words="${commands.map((command) => command.name).join(" ")} help"
+    words="${taughtWords(commands)
+      .map((command) => command.name)
+      .join(" ")} help"
   elif [ "$COMP_CWORD" -eq 2 ] && [ -n "$subs" ]; then
     words="$subs"
   elif [ "$before" = "-o" ] || [ "$before" = "--output" ]; then
@@ -89,7 +86,7 @@ ${cases.join("\n")}
   elif [ "$before" = "--context" ]; then
     words="$("\${COMP_WORDS[0]}" context list -o name 2>/dev/null)"
   elif [ -n "$queues" ] && [ "\${word#-}" = "$word" ]; then
-    words="$("\${COMP_WORDS[0]}" queues -o name --timeout 1s 2>/dev/null)"
+    words="$("\${COMP_WORDS[0]}" queue list -o name --timeout 1s 2>/dev/null)"
   fi
   COMPREPLY=($(compgen -W "$words" -- "$word"))
 }
@@ -99,7 +96,7 @@ complete -o default -F _corvo corvo
 
 function fish(commands: readonly AnyCommand[]): string {
   const lines = ["complete -c corvo -n __fish_use_subcommand -f"];
-  for (const command of commands) {
+  for (const command of taughtWords(commands)) {
     lines.push(`complete -c corvo -n __fish_use_subcommand -a ${command.name} -d "${command.summary}"`);
     if (!isGroup(command)) continue;
     const names = command.subcommands.map((spec) => spec.name).join(" ");
@@ -107,12 +104,13 @@ function fish(commands: readonly AnyCommand[]): string {
       `complete -c corvo -f -n "__fish_seen_subcommand_from ${command.name}; and not __fish_seen_subcommand_from ${names}" -a "${names}"`,
     );
   }
-  for (const { path, spec } of leaves(commands)) {
+  // fish matches the words in any position, so `corvo job retry` also gets the flags of `corvo retry`.
+  for (const { path, spec } of leaves(taughtWords(commands))) {
     const here = `-n "${path.map((name) => `__fish_seen_subcommand_from ${name}`).join("; and ")}"`;
     for (const flag of flagsOf(spec))
       lines.push(`complete -c corvo ${here} -l ${flag.slice(2)}${flag === "--output" ? ` -x -a "${outputs}"` : ""}`);
     if (takesQueue(spec))
-      lines.push(`complete -c corvo ${here} -f -a "(corvo queues -o name --timeout 1s 2>/dev/null)"`);
+      lines.push(`complete -c corvo ${here} -f -a "(corvo queue list -o name --timeout 1s 2>/dev/null)"`);
   }
   return `${lines.join("\n")}\n`;
 }

@@ -55,7 +55,7 @@ const listContexts: CommandSpec = {
     }));
     printList<(typeof rows)[number]>(session, responseOf(JSON.stringify(rows)), {
       name: (row) => row.name,
-      empty: "No contexts. Add one: corvo context add prod --servers https://corvo.example.com",
+      empty: "No contexts. Add one: corvo context set prod --servers https://corvo.example.com",
       columns: [
         { title: "CONTEXT", value: (row) => `${row.current ? "* " : "  "}${row.name}` },
         { title: "SERVER", value: (row) => [row.server].flat().join(",") },
@@ -88,15 +88,15 @@ const useContext: CommandSpec = {
   },
 };
 
-const addContext: CommandSpec = {
-  name: "add",
+const setContext: CommandSpec = {
+  name: "set",
   args: "<name>",
   summary: "save a new context, or update an existing one",
   offline: true,
   examples: [
-    "corvo context add prod --servers https://corvo.example.com --key-command 'pass corvo' --production",
-    "corvo context add local --servers http://localhost:8080",
-    "corvo context add audit --servers http://10.0.0.1:8080,http://10.0.0.2:8080 --read-only",
+    "corvo context set prod --servers https://corvo.example.com --key-command 'pass corvo' --production",
+    "corvo context set local --servers http://localhost:8080",
+    "corvo context set audit --servers http://10.0.0.1:8080,http://10.0.0.2:8080 --read-only",
   ],
   flags: entryFlags,
   notes: [
@@ -119,12 +119,12 @@ const addContext: CommandSpec = {
   },
 };
 
-const removeContext: CommandSpec = {
-  name: "remove",
+const deleteContext: CommandSpec = {
+  name: "delete",
   args: "<name>",
   summary: "delete a context",
   offline: true,
-  examples: ["corvo context remove staging", "corvo context remove staging -o name"],
+  examples: ["corvo context delete staging", "corvo context delete staging -o name"],
   async run(session, [name]) {
     const file = await readContextFile(session.io);
     if (!Object.hasOwn(file.contexts, name)) throw unknownContext(name, Object.keys(file.contexts));
@@ -132,14 +132,14 @@ const removeContext: CommandSpec = {
     const kept = (other: string | undefined) => (other === name ? undefined : other);
     const rest: ContextFile = { current: kept(file.current), previous: kept(file.previous), contexts };
     await writeContextFile(session.io, rest);
-    print(session, name, `Context ${name} removed`);
+    print(session, name, `Context ${name} deleted`);
   },
 };
 
 export const contextGroup: CommandGroup = {
   name: "context",
   summary: "save and switch between connection settings (server, key, namespace)",
-  subcommands: [listContexts, useContext, addContext, removeContext],
+  subcommands: [listContexts, useContext, setContext, deleteContext],
 };
 
 function readEntry(flags: Flags): ContextEntry {

@@ -1,4 +1,4 @@
-// `corvo backups` lists what a continuous backup contains. `corvo restore` and `corvo verify` come here when they get a URL
+// `corvo backup list` lists what a continuous backup contains. `corvo restore` and `corvo verify` come here when they get a URL
 // instead of a file. None of them needs a running server.
 
 import type { BucketOptions } from "@corvo/server/bundle";
@@ -20,7 +20,7 @@ export const continuousBackupFlags = [
     description:
       "for a continuous backup, use the state at this time, such as 2027-01-05T14:03:00Z (default: the latest)",
   },
-  { flags: "--timeline <number>", description: "for a continuous backup, use this timeline from corvo backups" },
+  { flags: "--timeline <number>", description: "for a continuous backup, use this timeline from corvo backup list" },
   endpointFlag,
 ];
 
@@ -30,11 +30,11 @@ export const continuousBackupNote =
 const iso = (ms: number): string => new Date(ms).toISOString();
 
 export const backups: CommandSpec = {
-  name: "backups",
+  name: "list",
   args: "<url>",
   summary: "list the periods that a continuous backup can restore",
   offline: true,
-  examples: ["corvo backups s3://acme/corvo", "corvo backups file:///mnt/backup -o json"],
+  examples: ["corvo backup list s3://acme/corvo", "corvo backup list file:///mnt/backup -o json"],
   flags: [endpointFlag],
   notes: [
     continuousBackupNote,

@@ -87,7 +87,9 @@ async function addStateHint(session: Session, id: string, rejection: ServerError
     });
   if (rejection.reason !== "WRONG_STATE") return rejection;
   if (rejection.field === "from_step" || rejection.field === "force")
-    return new Failure(rejection.exitCode, rejection.message, { hint: `to list its steps, run: corvo steps ${id}` });
+    return new Failure(rejection.exitCode, rejection.message, {
+      hint: `to list its steps, run: corvo job steps ${id}`,
+    });
   // The list of commands below would recommend the retry of a child that the server has just rejected.
   if (rejection.field === "job_id")
     return new Failure(rejection.exitCode, rejection.message, {

@@ -1,15 +1,14 @@
-// `corvo errors` lists groups of similar job errors, and `corvo error` resolves, mutes or annotates a group.
+// `corvo error list` lists groups of similar job errors, and `corvo error` resolves, mutes or annotates a group.
 
 import type { CommandGroup, CommandSpec } from "../core/command.js";
 import { rpcCommand } from "./rpc-command.js";
 
-export const errors = rpcCommand("listErrorGroups", {
-  command: "errors",
-  aliases: ["failures"],
+const listErrors = rpcCommand("listErrorGroups", {
+  command: "list",
   summary: "list job errors, grouped by similarity",
   examples: [
-    "corvo errors",
-    "corvo errors --queue emails.send -o json",
+    "corvo error list",
+    "corvo error list --queue emails.send -o json",
     "corvo search --error-group v1:0123456789abcdef -o name | corvo bulk retry",
   ],
   notes: [
@@ -58,8 +57,9 @@ const setState = (name: string, summary: string, state: string): CommandSpec =>
 
 export const errorGroup: CommandGroup = {
   name: "error",
-  summary: "resolve, mute or annotate an error group",
+  summary: "list job errors in groups, and resolve, mute or annotate a group",
   subcommands: [
+    listErrors,
     setState("resolve", "mark an error group as fixed; it reopens if the error occurs again", "resolved"),
     setState("mute", "mute an error group, so that it is no longer flagged for attention", "muted"),
     setState("open", "reopen a resolved or muted error group", "open"),

@@ -1,8 +1,8 @@
-// `corvo events` and `corvo tail` list and stream job events.
+// `corvo event list` and `corvo event tail` list and stream job events.
 
 import type { ListEventsResponse, SubscribeEvent } from "@corvo/gen/corvo/rest-types.js";
 import { type ApiResponse, responseOf } from "../core/client.js";
-import { type CommandSpec, type Flags, flagValue, flagValues } from "../core/command.js";
+import { type CommandGroup, type CommandSpec, type Flags, flagValue, flagValues } from "../core/command.js";
 import { eventsOf, openEvents } from "../core/event-stream.js";
 import { exitCodes, Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
@@ -32,14 +32,14 @@ const eventFilterFlags = [
   },
 ] as const;
 
-export const events: CommandSpec = {
-  name: "events",
-  summary: "list recent events, or stream new ones",
+const listEvents: CommandSpec = {
+  name: "list",
+  summary: "list recent events",
   list: true,
   examples: [
-    "corvo events --limit 20",
-    "corvo events --job job_18a3f7c2e41b9a000000000c41",
-    "corvo events --follow --type failed --type dead --limit 3",
+    "corvo event list --limit 20",
+    "corvo event list --job job_18a3f7c2e41b9a000000000c41",
+    "corvo event list --type failed --type dead --limit 3",
   ],
   flags: [
     ...eventFilterFlags,
@@ -48,13 +48,11 @@ export const events: CommandSpec = {
       description:
         "maximum number of events to show; you get the most recent events unless you pass --after (default: 100 on a terminal, otherwise all)",
     },
-    { flags: "-f, --follow", description: "stream new events until you press Ctrl-C" },
   ],
   notes: [
     'The server keeps the most recent events in memory (65,536 by default), and most of them survive a restart. If you missed events that are no longer available, you see a line with the word "gap".',
   ],
   async run(session, _args, flags) {
-    if (flags.follow === true) return await follow(session, flags);
     const filter = await readEventFilter(session, flags);
     const after = flagValue(flags, "after");
     if (after !== undefined) integerFlag("--after", after);
@@ -94,13 +92,13 @@ async function newestEvents(
   }
 }
 
-export const tail: CommandSpec = {
+const tail: CommandSpec = {
   name: "tail",
-  summary: "stream new events (same as events --follow)",
+  summary: "stream new events",
   examples: [
-    "corvo tail --limit 3",
-    "corvo tail --queue emails.send --type failed --limit 3",
-    "corvo tail --after 0 -o ndjson --limit 3",
+    "corvo event tail --limit 3",
+    "corvo event tail --queue emails.send --type failed --limit 3",
+    "corvo event tail --after 0 -o ndjson --limit 3",
   ],
   flags: [
     ...eventFilterFlags,
@@ -217,3 +215,9 @@ async function readEventFilter(session: Session, flags: Flags): Promise<Record<s
     lists.filter(([, values]) => values.length > 0).map(([name, all]) => [name, all.join(",")]),
   );
 }
+
+export const eventGroup: CommandGroup = {
+  name: "event",
+  summary: "see what happens to jobs and queues",
+  subcommands: [listEvents, tail],
+};

@@ -1,4 +1,4 @@
-// `corvo fetch` leases jobs like a worker does, and prints them with their fencing tokens.
+// `corvo job fetch` leases jobs like a worker does, and prints them with their fencing tokens.
 
 import type { ApiResponse } from "../core/client.js";
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, requestIdFlag } from "../core/command.js";
@@ -46,10 +46,10 @@ export const fetch: CommandSpec = {
   summary: "lease jobs from queues and print them with their fencing tokens",
   mutatesWithoutDryRun: true,
   examples: [
-    "corvo fetch emails.send",
-    "corvo fetch emails.send reports.build --count 10 --lease 5m --wait 0",
-    "corvo fetch emails.send -o json",
-    "corvo fetch emails.send -o name | corvo ack -",
+    "corvo job fetch emails.send",
+    "corvo job fetch emails.send reports.build --count 10 --lease 5m --wait 0",
+    "corvo job fetch emails.send -o json",
+    "corvo job fetch emails.send -o name | corvo job ack -",
   ],
   flags: [
     {
@@ -71,7 +71,7 @@ export const fetch: CommandSpec = {
   ],
   notes: [
     "If you name several queues, jobs are taken from the first queue before the next.",
-    "When you finish a job, pass its fencing token: corvo ack JOB --fence N. The token stops you from completing a job that has since been leased to another worker.",
+    "When you finish a job, pass its fencing token: corvo job ack JOB --fence N. The token stops you from completing a job that has since been leased to another worker.",
   ],
   async run(session, queues, flags) {
     const plan = fetchPlan(session, queues, flags);
@@ -89,7 +89,7 @@ export const fetch: CommandSpec = {
       printTable(session, columns, jobs);
       if (session.io.stdoutIsTty)
         session.hint(
-          `when done: corvo ack ${jobs[0].id} --fence ${jobs[0].fence}   ·   corvo fail ${jobs[0].id} "what went wrong" --fence ${jobs[0].fence}`,
+          `when done: corvo job ack ${jobs[0].id} --fence ${jobs[0].fence}   ·   corvo job fail ${jobs[0].id} "what went wrong" --fence ${jobs[0].fence}`,
         );
     }
   },
@@ -108,7 +108,7 @@ function fetchPlan(session: Session, queues: readonly string[], flags: Flags): F
   queues.forEach(rejectWildcard);
   const pattern = flagValue(flags, "pattern");
   if (queues.length === 0 && pattern === undefined)
-    throw usageFailure('missing required argument "queue"', "corvo fetch --help");
+    throw usageFailure('missing required argument "queue"', "corvo job fetch --help");
   const count = flagValue(flags, "count");
   if (count !== undefined && !(/^[0-9]{1,3}$/.test(count) && Number(count) >= 1 && Number(count) <= 512))
     throw usageFailure(`--count "${count}" must be a number from 1 to 512`);

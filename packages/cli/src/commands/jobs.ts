@@ -65,15 +65,15 @@ export const move: CommandSpec = {
   usage: "[options] <job...> <queue>",
   summary: "move jobs to the back of another queue",
   mutates: true,
-  examples: [`corvo move ${exampleId} emails.slow`, "corvo move - emails.slow < ids.txt"],
+  examples: [`corvo job move ${exampleId} emails.slow`, "corvo job move - emails.slow < ids.txt"],
   flags: [requestIdFlag],
   notes: ["The jobs keep their state. The target queue is created if it does not exist."],
   async run(session, args, { requestId }) {
     const queue = args.at(-1) ?? "";
-    if (args.length < 2) throw usageFailure("the target queue is missing", `corvo move ${args[0]} emails.slow`);
+    if (args.length < 2) throw usageFailure("the target queue is missing", `corvo job move ${args[0]} emails.slow`);
     const ids = await jobIds(session, args.slice(0, -1), true);
     onlyOneJob(ids, requestId, "--request-id");
-    if (ids.length > 0) await guardQueueName(session, queue, `corvo move ${args.join(" ")}`);
+    if (ids.length > 0) await guardQueueName(session, queue, `corvo job move ${args.join(" ")}`);
     return await eachJob(
       session,
       ids,
@@ -86,7 +86,7 @@ export const move: CommandSpec = {
 export const deleteJobs = rpcCommand("deleteJob", {
   command: "delete <job...>",
   summary: "delete jobs in any state",
-  examples: [`corvo delete ${exampleId}`, "corvo delete - < ids.txt"],
+  examples: [`corvo job delete ${exampleId}`, "corvo job delete - < ids.txt"],
   notes: ["On a terminal, you are asked to confirm before several jobs are deleted. Pass --yes to skip the prompt."],
   confirm: ({ session, jobs }) =>
     jobs.length < 2 || session.confirm(`Delete ${jobs.length} jobs?`, { inScripts: true }),
@@ -95,9 +95,8 @@ export const deleteJobs = rpcCommand("deleteJob", {
 
 export const explain = rpcCommand("explainJob", {
   command: "explain <job...>",
-  aliases: ["why"],
   summary: "explain why a job is not running, and when it is likely to start",
-  examples: [`corvo explain ${exampleId}`, `corvo why ${exampleId}`],
+  examples: [`corvo explain ${exampleId}`],
   notes: [
     "The reasons and the position in the queue are exact. The start time is an estimate based on the queue's throughput over the last minute.",
     "If the job waits for a child, a dependency or an earlier job of its sequence, the command follows those waits to their root cause.",

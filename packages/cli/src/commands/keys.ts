@@ -1,4 +1,4 @@
-// `corvo keys` creates, lists and revokes API keys, and assigns roles to them.
+// `corvo key` creates, lists and revokes API keys, and assigns roles to them.
 
 import type { ApiKey } from "@corvo/gen/corvo/rest-types.js";
 import { type CommandGroup, type CommandSpec, flagValue, requestIdFlag } from "../core/command.js";
@@ -12,10 +12,10 @@ const builtInRoles = ["readonly", "worker", "app", "operator", "admin"];
 const listKeys = rpcCommand("listApiKeys", {
   command: "list",
   summary: "list API keys, without their secrets",
-  examples: ["corvo keys list"],
+  examples: ["corvo key list"],
   table: (session) => ({
     name: (key) => key.key_hash,
-    empty: "No keys. Create the first: corvo keys create admin --role admin",
+    empty: "No keys. Create the first: corvo key create admin --role admin",
     columns: [
       { title: "NAME", value: (key) => key.name },
       { title: "ROLE", value: (key) => key.role },
@@ -38,9 +38,9 @@ const createKey = rpcCommand("setApiKey", {
   command: "create <name>",
   summary: "create an API key and print its secret, which is shown only once",
   examples: [
-    "corvo keys create mail-worker --role worker --queues 'emails.*'",
-    "corvo keys create ci --expires-at 2030-01-01T00:00:00Z -o json",
-    "corvo keys create ops --role operator",
+    "corvo key create mail-worker --role worker --queues 'emails.*'",
+    "corvo key create ci --expires-at 2030-01-01T00:00:00Z -o json",
+    "corvo key create ops --role operator",
   ],
   notes: [
     "Creating the first enabled key turns authentication on permanently, so that key must have the admin role. You can also turn authentication on by starting the server with CORVO_ADMIN_PASSWORD.",
@@ -123,7 +123,7 @@ async function keyCountUnchanged(session: Session, before: readonly ApiKey[]): P
 
 function keyNotFound(given: string): Failure {
   return new Failure(exitCodes.notFound, `there is no key with the name, hash or secret "${given}"`, {
-    hint: "list the keys with: corvo keys list",
+    hint: "list the keys with: corvo key list",
   });
 }
 
@@ -133,10 +133,10 @@ const revokeKey: CommandSpec = {
   args: "<key>",
   summary: "revoke an API key and close its open connections",
   mutates: true,
-  examples: ["corvo keys revoke mail-worker -y", `corvo keys revoke ${"0".repeat(64)} -y`],
+  examples: ["corvo key revoke mail-worker -y", `corvo key revoke ${"0".repeat(64)} -y`],
   flags: [requestIdFlag],
   notes: [
-    "Identify the key by its name (if the name is unique), by its hash from corvo keys list, or by its secret.",
+    "Identify the key by its name (if the name is unique), by its hash from corvo key list, or by its secret.",
     "If your argument matches both the name of one key and the secret of another, nothing is revoked. The error shows both hashes, so that you can choose.",
   ],
   async run(session, [given], flags) {
@@ -160,7 +160,7 @@ async function requireKey({ session, request }: Invocation): Promise<void> {
 const keyRoles = rpcCommand("listKeyRoles", {
   command: "roles <key=key_hash>",
   summary: "list the custom roles assigned to a key",
-  examples: ["corvo keys roles mail-worker"],
+  examples: ["corvo key roles mail-worker"],
   prepare: requireKey,
   name: ({ roles }) => roles.join("\n"),
   print: ({ roles }, session) => session.lines(roles.length === 0 ? ["No custom roles"] : roles),
@@ -169,7 +169,7 @@ const keyRoles = rpcCommand("listKeyRoles", {
 const assignRole = rpcCommand("assignRole", {
   command: "assign <key=key_hash> <role>",
   summary: "add a custom role to a key",
-  examples: ["corvo keys assign mail-worker pauser"],
+  examples: ["corvo key assign mail-worker pauser"],
   async prepare(invocation) {
     await checkRole(invocation.session, String(invocation.request.role));
     await requireKey(invocation);
@@ -181,15 +181,14 @@ const assignRole = rpcCommand("assignRole", {
 const unassignRole = rpcCommand("unassignRole", {
   command: "unassign <key=key_hash> <role>",
   summary: "remove a custom role from a key",
-  examples: ["corvo keys unassign mail-worker pauser"],
+  examples: ["corvo key unassign mail-worker pauser"],
   prepare: requireKey,
   name: (_, { request }) => String(request.role),
   success: (_, { request }) => `Role ${request.role} removed`,
 });
 
-export const keysGroup: CommandGroup = {
-  name: "keys",
-  aliases: ["key"],
+export const keyGroup: CommandGroup = {
+  name: "key",
   summary: "manage API keys",
   subcommands: [listKeys, createKey, revokeKey, keyRoles, assignRole, unassignRole],
 };

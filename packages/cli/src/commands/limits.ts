@@ -1,4 +1,4 @@
-// `corvo limits` and `corvo limit` manage the concurrency and rate limits that apply to each key, such as a customer,
+// `corvo limit list` and `corvo limit` manage the concurrency and rate limits that apply to each key, such as a customer,
 // separately.
 
 import type { Limit, LimitKey, LimitOverride } from "@corvo/gen/corvo/rest-types.js";
@@ -36,38 +36,35 @@ function capacityText(capacity: Capacity): string {
 /** Names a limit's key in a message. */
 const keyText = (name: unknown, key: unknown): string => `Limit ${name}, ${key ? `key ${key}` : "jobs without a key"}`;
 
-/** Both `corvo limits` and `corvo limit list` print this list. */
-const listCommand = (command: string, example: string): CommandSpec =>
-  rpcCommand("listLimits", {
-    command,
-    summary: "list the limits that apply per key, and how many jobs are waiting for them",
-    examples: [example],
-    notes: [
-      "CONCURRENCY and RATE apply to each key separately. IN USE is the sum of the units that running jobs use over all keys. FULL and PAUSED count the keys whose jobs cannot start; list them with corvo limit keys.",
+/** Both `corvo limit list` and `corvo limit list` print this list. */
+const listLimits = rpcCommand("listLimits", {
+  command: "list",
+  summary: "list the limits that apply per key, and how many jobs are waiting for them",
+  examples: ["corvo limit list"],
+  notes: [
+    "CONCURRENCY and RATE apply to each key separately. IN USE is the sum of the units that running jobs use over all keys. FULL and PAUSED count the keys whose jobs cannot start; list them with corvo limit keys.",
+  ],
+  table: (session) => ({
+    empty: "No limits. Create one: corvo limit set tenant --queues emails.send --concurrency 5",
+    columns: [
+      { title: "LIMIT", value: (row) => row.name },
+      { title: "CONCURRENCY", value: (row) => row.concurrency || "-", right: true },
+      { title: "RATE", value: rateText },
+      { title: "BURST", value: (row) => row.burst || "-", right: true, wide: true },
+      { title: "IN USE", value: (row) => row.units_used },
+      { title: "PENDING", value: (row) => row.pending },
+      { title: "OPEN", value: (row) => row.open_keys, wide: true },
+      { title: "FULL", value: (row) => row.full_keys },
+      {
+        title: "PAUSED",
+        value: (row) => row.paused_keys,
+        paint: (text, row) => (row.paused_keys > 0 ? session.colors.yellow(text) : text),
+      },
+      { title: "QUEUES", value: (row) => queuesOf(row).join(","), cut: true },
     ],
-    table: (session) => ({
-      empty: "No limits. Create one: corvo limit set tenant --queues emails.send --concurrency 5",
-      columns: [
-        { title: "LIMIT", value: (row) => row.name },
-        { title: "CONCURRENCY", value: (row) => row.concurrency || "-", right: true },
-        { title: "RATE", value: rateText },
-        { title: "BURST", value: (row) => row.burst || "-", right: true, wide: true },
-        { title: "IN USE", value: (row) => row.units_used },
-        { title: "PENDING", value: (row) => row.pending },
-        { title: "OPEN", value: (row) => row.open_keys, wide: true },
-        { title: "FULL", value: (row) => row.full_keys },
-        {
-          title: "PAUSED",
-          value: (row) => row.paused_keys,
-          paint: (text, row) => (row.paused_keys > 0 ? session.colors.yellow(text) : text),
-        },
-        { title: "QUEUES", value: (row) => queuesOf(row).join(","), cut: true },
-      ],
-    }),
-    after: (_, { session }) => noteIfSharded(session),
-  });
-
-export const limits = listCommand("limits", "corvo limits");
+  }),
+  after: (_, { session }) => noteIfSharded(session),
+});
 
 const set: CommandSpec = {
   name: "set",
@@ -155,7 +152,7 @@ async function setLimit(session: Session, name: string, changes: Capacity, flags
   if (!before && !named && !patterns)
     throw usageFailure(
       `the limit ${name} does not exist yet, so it needs --queues or --pattern`,
-      "name the queues whose jobs use it, for example --queues emails.send   ·   list the limits: corvo limits",
+      "name the queues whose jobs use it, for example --queues emails.send   ·   list the limits: corvo limit list",
     );
   for (const queue of queues.filter((one) => !before?.queues.includes(one))) {
     rejectWildcard(queue);
@@ -280,7 +277,7 @@ const pause = rpcCommand("pauseLimitKey", {
     if (found.body.keys.some((one) => one.key !== ""))
       throw usageFailure(
         `jobs use the limit ${name} with keys, so pass the key to pause with --key`,
-        `list the keys: corvo limit keys ${name}   ·   stop all jobs of a queue: corvo pause QUEUE`,
+        `list the keys: corvo limit keys ${name}   ·   stop all jobs of a queue: corvo queue pause QUEUE`,
       );
   },
   success: ({ opens_at: until }, { request: { name, key } }) =>
@@ -302,5 +299,5 @@ const resume = rpcCommand("resumeLimitKey", {
 export const limitGroup: CommandGroup = {
   name: "limit",
   summary: "manage concurrency and rate limits that apply to each key, such as a customer",
-  subcommands: [set, show, keys, listCommand("list", "corvo limit list"), pause, resume, declared("limit delete")],
+  subcommands: [listLimits, show, set, keys, pause, resume, declared("limit delete")],
 };

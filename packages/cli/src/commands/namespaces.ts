@@ -1,4 +1,4 @@
-// `corvo namespaces` manages namespaces and their API rate limits.
+// `corvo namespace` manages namespaces and their API rate limits.
 
 import { methods } from "@corvo/gen/corvo/cli.js";
 import type { Namespace, RateLimit } from "@corvo/gen/corvo/rest-types.js";
@@ -19,7 +19,7 @@ const listNamespaces: CommandSpec = {
   summary: "list the namespaces",
   watch: true,
   list: true,
-  examples: ["corvo namespaces list", "corvo namespaces list -o name"],
+  examples: ["corvo namespace list", "corvo namespace list -o name"],
   notes: [
     "On a sharded server, the SHARD column shows which shard stores each namespace, and LEADER shows that shard's leader.",
   ],
@@ -47,14 +47,14 @@ function limitsText(limits: RateLimit | undefined): string {
 const limitFlags = new RequestFlags(methods.setNamespaceRateLimit.fields, { omit: ["name"] });
 
 const limitNamespace: CommandSpec = {
-  name: "limit",
+  name: "rate-limit",
   args: "<name>",
   summary: "show or set the API rate limits for a namespace's keys",
   mutates: true,
   examples: [
-    "corvo namespaces limit acme",
-    "corvo namespaces limit acme --write-rps 100 --write-burst 200",
-    "corvo namespaces limit acme --clear",
+    "corvo namespace rate-limit acme",
+    "corvo namespace rate-limit acme --write-rps 100 --write-burst 200",
+    "corvo namespace rate-limit acme --clear",
   ],
   flags: [
     ...limitFlags.specs,
@@ -78,9 +78,8 @@ const limitNamespace: CommandSpec = {
   },
 };
 
-export const namespacesGroup: CommandGroup = {
-  name: "namespaces",
-  aliases: ["namespace"],
+export const namespaceGroup: CommandGroup = {
+  name: "namespace",
   summary: "manage namespaces and their rate limits",
-  subcommands: [listNamespaces, declared("namespaces create"), declared("namespaces delete"), limitNamespace],
+  subcommands: [listNamespaces, declared("namespace create"), declared("namespace delete"), limitNamespace],
 };

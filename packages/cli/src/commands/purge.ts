@@ -1,4 +1,4 @@
-// `corvo purge` deletes old finished jobs without waiting for the server's retention period.
+// `corvo job purge` deletes old finished jobs without waiting for the server's retention period.
 
 import { durationFlagMs, type Flags } from "../core/command.js";
 import { rpcCommand } from "./rpc-command.js";
@@ -6,7 +6,7 @@ import { rpcCommand } from "./rpc-command.js";
 export const purge = rpcCommand("purgeJobs", {
   command: "purge",
   summary: "delete old finished jobs now, to free disk space",
-  examples: ["corvo purge", "corvo purge --older-than 24h --yes", "corvo purge --older-than 0s --yes"],
+  examples: ["corvo job purge", "corvo job purge --older-than 24h --yes", "corvo job purge --older-than 0s --yes"],
   notes: [
     "This deletes completed, dead and cancelled jobs in all namespaces. It requires the admin role, and it works even when the disk is full.",
     "The jobs disappear at once, and their disk space is freed in the background. Files that hold only deleted jobs go first. Files that also hold other jobs can take as long as the server's --erase-within, which is one hour by default.",
@@ -24,7 +24,7 @@ export const purge = rpcCommand("purgeJobs", {
   after({ completed, dead, cancelled }, { session, flags }) {
     if (completed + dead + cancelled === 0 && !deletesAll(flags))
       session.hint(
-        "see what uses the disk with corvo status and corvo queues, and shorten one queue's retention with corvo retention set",
+        "see what uses the disk with corvo status and corvo queue list, and shorten one queue's retention with corvo retention set",
       );
   },
 });

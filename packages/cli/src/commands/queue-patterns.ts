@@ -1,4 +1,4 @@
-// Adds --pattern to the commands that pause, resume, clear and destroy a queue.
+// Adds --pattern to the commands that pause, resume, clear and delete a queue.
 
 import { type CommandSpec, type Flags, flagValue } from "../core/command.js";
 import { exitCodes, usageFailure } from "../core/failure.js";
@@ -14,12 +14,12 @@ function byPattern(description: string, exampleFlags: string, act: PatternAction
     extends: spec,
     args: "[queue]",
     usage: "[options] (<queue> | --pattern <pattern>)",
-    examples: [...spec.examples, `corvo ${spec.name} --pattern 'thumbnails.*'${exampleFlags}`],
+    examples: [...spec.examples, `corvo queue ${spec.name} --pattern 'thumbnails.*'${exampleFlags}`],
     flags: [{ flags: "--pattern <pattern>", description }, ...(spec.flags ?? [])],
     async run(session, args, flags) {
       const pattern = flagValue(flags, "pattern");
       if (pattern === undefined && args[0] === undefined)
-        throw usageFailure('missing required argument "queue"', `corvo ${spec.name} --help`);
+        throw usageFailure('missing required argument "queue"', `corvo queue ${spec.name} --help`);
       if (pattern === undefined) return await spec.run(session, args, flags);
       if (args[0] !== undefined)
         throw usageFailure(
@@ -104,7 +104,7 @@ export const destroyingPatterns = byPattern(
     if (flags.confirm !== true && !session.yes && !session.dryRun)
       throw usageFailure(
         `use --confirm to delete all queues matching ${pattern} and all their jobs`,
-        "list them first with corvo queues --pattern",
+        "list them first with corvo queue list --pattern",
       );
     const response = await session.client.call("destroyQueues", {
       pattern,

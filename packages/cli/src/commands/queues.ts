@@ -14,7 +14,7 @@ import { clearForecast, keptText } from "./queue-patterns.js";
 import { rpcCommand } from "./rpc-command.js";
 import { retentionText } from "./storage.js";
 
-/** How often `corvo drain` checks the number of running jobs. */
+/** How often `corvo queue drain` checks the number of running jobs. */
 const pollMs = 500;
 
 /** The columns that existing scripts parse. Their order must not change. */
@@ -36,11 +36,11 @@ export function queueColumns(session: Session): Column<Queue>[] {
 }
 
 export const queues = rpcCommand("listQueues", {
-  command: "queues",
+  command: "list",
   summary: "list queues and their job counts",
-  examples: ["corvo queues", "corvo queues --pattern 'emails.*'"],
+  examples: ["corvo queue list", "corvo queue list --pattern 'emails.*'"],
   notes: [
-    "SCHEDULED counts the jobs that are waiting for their time, and SUSPENDED those that are waiting at a step (see corvo workflows). A job that is waiting for an answer is both suspended and held.",
+    "SCHEDULED counts the jobs that are waiting for their time, and SUSPENDED those that are waiting at a step (see corvo job waiting-steps). A job that is waiting for an answer is both suspended and held.",
     "The PAUSED column shows the pattern that has paused a queue, or yes if the queue was paused by its name. With --pattern, the totals and the paused patterns follow the table.",
     "The LIMITS column shows each queue's concurrency limit, rate limit, maximum size, maximum size per group and priority ageing. The OLDEST column shows how long the next pending job has been waiting.",
     "The DISK column shows the space that the queue's finished jobs and large payloads use on each node. With -o wide, you also see the queue's own retention settings.",
@@ -100,9 +100,13 @@ function limitsOf(queue: Queue): string {
 const startDraining = rpcCommand("drainQueue", {
   command: "drain <queue=name>",
   summary: "pause a queue and wait for its running jobs to finish",
-  examples: ["corvo drain emails.send", "corvo drain emails.send --timeout 10m", "corvo drain emails.send --no-wait"],
+  examples: [
+    "corvo queue drain emails.send",
+    "corvo queue drain emails.send --timeout 10m",
+    "corvo queue drain emails.send --no-wait",
+  ],
   notes: [
-    "The queue stays paused until you run corvo resume. The exit code is 0 when no jobs are running, 6 on timeout, and 130 if you press Ctrl-C.",
+    "The queue stays paused until you run corvo queue resume. The exit code is 0 when no jobs are running, 6 on timeout, and 130 if you press Ctrl-C.",
   ],
   extraFlags: [
     { flags: "--no-wait", description: "pause the queue without waiting for running jobs" },
@@ -149,9 +153,9 @@ export const clear = rpcCommand("clearQueue", {
   command: "clear <queue=name>",
   summary: "delete the pending and scheduled jobs of a queue",
   examples: [
-    "corvo clear emails.send",
-    "corvo clear emails.send --keep-delayed",
-    "corvo clear emails.send --include-workflows",
+    "corvo queue clear emails.send",
+    "corvo queue clear emails.send --keep-delayed",
+    "corvo queue clear emails.send --include-workflows",
   ],
   notes: [
     "Jobs in other states are kept. Without --include-workflows, so are the jobs that have recorded a step, and the child jobs of steps.",
@@ -171,11 +175,11 @@ export const clear = rpcCommand("clearQueue", {
 });
 
 export const destroy: CommandSpec = {
-  name: "destroy",
+  name: "delete",
   args: "<queue>",
   summary: "delete a queue with all its jobs",
   mutates: true,
-  examples: ["corvo destroy emails.test --confirm"],
+  examples: ["corvo queue delete emails.test --confirm"],
   flags: [
     {
       flags: "--confirm",
@@ -189,22 +193,22 @@ export const destroy: CommandSpec = {
   async run(session, [queue], flags) {
     if (flags.confirm !== true && !session.yes && !session.dryRun)
       throw usageFailure(`use --confirm to delete queue ${queue} and all its jobs`);
-    await guardQueueName(session, queue, `corvo destroy ${queue} --confirm`);
+    await guardQueueName(session, queue, `corvo queue delete ${queue} --confirm`);
     const response = await session.client.call("destroyQueue", { name: queue, request_id: flags.requestId });
     session.printChange(response, queue, `Queue ${queue} destroyed`);
   },
 };
 
 export const throttle: CommandSpec = {
-  name: "throttle",
+  name: "set-throttle",
   args: "<queue> [rate] [window]",
   usage: "[options] <queue> (<rate> <window> | none)",
   summary: "set a rate limit for starting a queue's jobs",
   mutates: true,
   examples: [
-    "corvo throttle emails.send 100 1m",
-    "corvo throttle emails.send none",
-    "corvo throttle emails.send 5 1s -o json",
+    "corvo queue set-throttle emails.send 100 1m",
+    "corvo queue set-throttle emails.send none",
+    "corvo queue set-throttle emails.send 5 1s -o json",
   ],
   flags: [{ flags: "--remove", description: "remove the rate limit (same as passing none)" }, requestIdFlag],
   notes: [
@@ -214,21 +218,24 @@ export const throttle: CommandSpec = {
     const request = { name: queue, request_id: flags.requestId };
     if (flags.remove === true || rate === "none") {
       if ((flags.remove === true ? rate : window) !== undefined)
-        throw usageFailure("do not pass a rate or window when you remove the limit", `corvo throttle ${queue} none`);
+        throw usageFailure(
+          "do not pass a rate or window when you remove the limit",
+          `corvo queue set-throttle ${queue} none`,
+        );
       const response = await session.client.call("removeThrottle", request);
       return session.printChange(response, queue, `Queue ${queue}: no throttle`);
     }
     if (rate === undefined || window === undefined)
       throw usageFailure(
         "a rate limit needs both a number of jobs and a time window",
-        `corvo throttle ${queue} 100 1m   ·   corvo throttle ${queue} none`,
+        `corvo queue set-throttle ${queue} 100 1m   ·   corvo queue set-throttle ${queue} none`,
       );
     if (!/^[1-9][0-9]{0,6}$/.test(rate))
-      throw usageFailure(`"${rate}" must be a number of jobs, 1 or more`, `corvo throttle ${queue} 100 1m`);
+      throw usageFailure(`"${rate}" must be a number of jobs, 1 or more`, `corvo queue set-throttle ${queue} 100 1m`);
     const windowMs = durationFlagMs("window", window);
     if (windowMs < 1 || windowMs > 86_400_000) throw usageFailure(`the window "${window}" must be between 1ms and 24h`);
     rejectWildcard(queue);
-    await guardQueueName(session, queue, `corvo throttle ${queue} ${rate} ${window}`);
+    await guardQueueName(session, queue, `corvo queue set-throttle ${queue} ${rate} ${window}`);
     const limit = { rate: Number(rate), window_ms: Math.round(windowMs) };
     const response = await session.client.call("setThrottle", { ...request, ...limit });
     session.printChange(response, queue, `Queue ${queue}: at most ${plural(Number(rate), "job")} in ${window}`);

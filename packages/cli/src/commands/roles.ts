@@ -1,4 +1,4 @@
-// `corvo roles` manages custom roles and their permissions.
+// `corvo role` manages custom roles and their permissions.
 
 import type { Permission } from "@corvo/gen/corvo/rest-types.js";
 import type { CommandGroup } from "../core/command.js";
@@ -9,7 +9,7 @@ import { rpcCommand } from "./rpc-command.js";
 const listRoles = rpcCommand("listRoles", {
   command: "list",
   summary: "list the custom roles",
-  examples: ["corvo roles list"],
+  examples: ["corvo role list"],
   notes: ["The built-in roles are readonly, worker, app, operator and admin."],
   table: (session) => ({
     empty: "No custom roles; the built-in ones are readonly, worker, app, operator and admin",
@@ -28,9 +28,9 @@ const setRole = rpcCommand("setRole", {
   command: "set <name>",
   summary: "create a custom role, or change its permissions",
   examples: [
-    "corvo roles set pauser --allow queues:pause+resume",
-    "corvo roles set triage --allow jobs:read+retry+cancel --allow queues:read",
-    "corvo roles set looker --allow '*:read' -o json",
+    "corvo role set pauser --allow queues:pause+resume",
+    "corvo role set triage --allow jobs:read+retry+cancel --allow queues:read",
+    "corvo role set looker --allow '*:read' -o json",
   ],
   notes: [
     "Run corvo whoami --capabilities to see which permission each API method requires. The write action includes every action except read. You can only grant permissions that you have yourself.",
@@ -78,9 +78,8 @@ async function unknownGrants(session: Session, permissions: Required<Permission>
     : pairs.filter(([resource, action]) => !fits(resource, action)).map((pair) => pair.join(":"));
 }
 
-export const rolesGroup: CommandGroup = {
-  name: "roles",
-  aliases: ["role"],
+export const roleGroup: CommandGroup = {
+  name: "role",
   summary: "manage custom roles",
   subcommands: [listRoles, setRole],
 };

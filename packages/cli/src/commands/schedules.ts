@@ -1,4 +1,4 @@
-// `corvo schedules` and `corvo schedule` manage recurring jobs.
+// `corvo schedule list` and `corvo schedule` manage recurring jobs.
 
 import { type CommandGroup, type CommandSpec, requestIdFlag } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
@@ -8,45 +8,41 @@ import { noteIfSharded } from "../output/shards.js";
 import { rawFields } from "../text/json.js";
 import { declared, rpcCommand } from "./rpc-command.js";
 
-/** Both `corvo schedules` and `corvo schedule list` print this list. */
-const listCommand = (command: string, example: string): CommandSpec =>
-  rpcCommand("listSchedules", {
-    command,
-    summary: "list schedules and their next run times",
-    examples: [example],
-    table: (session) => ({
-      empty: "No schedules. Create one: corvo schedule create nightly '30 2 * * *' reports.build",
-      columns: [
-        { title: "NAME", value: (row) => row.name },
-        { title: "WHEN", value: (row) => row.cron },
-        { title: "ZONE", value: (row) => (row.cron.startsWith("@every") ? "-" : row.timezone) },
-        { title: "QUEUE", value: (row) => row.job?.queue },
-        { title: "NEXT", value: (row) => (row.paused ? "paused" : session.time(row.next_run_at)) },
-        { title: "LAST", value: (row) => session.time(row.last_run_at) },
-        { title: "RUNS", value: (row) => row.runs },
-        { title: "OUTCOME", value: (row) => row.recent_outcomes?.[0] },
-        { title: "SET", value: (row) => row.set, wide: true },
-        { title: "SKIPPED", value: (row) => row.skipped, wide: true },
-        { title: "MISSED", value: (row) => row.missed, wide: true },
-        { title: "OVERLAP", value: (row) => row.overlap, wide: true },
-      ],
-    }),
-    after: (_, { session }) => noteIfSharded(session),
-  });
+/** Both `corvo schedule list` and `corvo schedule list` print this list. */
+const listSchedules = rpcCommand("listSchedules", {
+  command: "list",
+  summary: "list schedules and their next run times",
+  examples: ["corvo schedule list"],
+  table: (session) => ({
+    empty: "No schedules. Create one: corvo schedule set nightly '30 2 * * *' reports.build",
+    columns: [
+      { title: "NAME", value: (row) => row.name },
+      { title: "WHEN", value: (row) => row.cron },
+      { title: "ZONE", value: (row) => (row.cron.startsWith("@every") ? "-" : row.timezone) },
+      { title: "QUEUE", value: (row) => row.job?.queue },
+      { title: "NEXT", value: (row) => (row.paused ? "paused" : session.time(row.next_run_at)) },
+      { title: "LAST", value: (row) => session.time(row.last_run_at) },
+      { title: "RUNS", value: (row) => row.runs },
+      { title: "OUTCOME", value: (row) => row.recent_outcomes?.[0] },
+      { title: "SET", value: (row) => row.set, wide: true },
+      { title: "SKIPPED", value: (row) => row.skipped, wide: true },
+      { title: "MISSED", value: (row) => row.missed, wide: true },
+      { title: "OVERLAP", value: (row) => row.overlap, wide: true },
+    ],
+  }),
+  after: (_, { session }) => noteIfSharded(session),
+});
 
-export const schedules = listCommand("schedules", "corvo schedules");
-
-const create: CommandSpec = {
-  name: "create",
-  aliases: ["put", "edit"],
+const set: CommandSpec = {
+  name: "set",
   args: "<name> <when> <queue> [payload]",
   usage: "[options] <name> <when> <queue> [payload | @file | -]",
   summary: "create or replace a schedule",
   mutates: true,
   examples: [
-    `corvo schedule create nightly '30 2 * * *' reports.build '{"kind": "daily"}' --timezone Europe/Madrid`,
-    "corvo schedule create beat '@every 5m' health.check --overlap skip --jitter 10s",
-    "corvo schedule create weekly @weekly reports.build --priority high --max-retries 5 -o json",
+    `corvo schedule set nightly '30 2 * * *' reports.build '{"kind": "daily"}' --timezone Europe/Madrid`,
+    "corvo schedule set beat '@every 5m' health.check --overlap skip --jitter 10s",
+    "corvo schedule set weekly @weekly reports.build --priority high --max-retries 5 -o json",
   ],
   flags: [
     ...scheduleFlags.specs,
@@ -130,7 +126,7 @@ export const scheduleGroup: CommandGroup = {
   name: "schedule",
   summary: "manage recurring jobs",
   subcommands: [
-    ...[create, declared("schedule show"), next, listCommand("list", "corvo schedule list")],
+    ...[listSchedules, declared("schedule show"), set, next],
     ...["pause", "resume", "run", "delete"].map((name) => declared(`schedule ${name}`)),
     declare,
   ],

@@ -1,15 +1,15 @@
-// `corvo groups`, `corvo ageing` and `corvo demand` show and control how a queue's jobs share its workers. The protos
-// declare `corvo weight` and `corvo group-depth`.
+// These commands show and control how the jobs of a queue share its workers. The protos declare the other commands of
+// `corvo group`.
 
 import { shortDuration } from "../text/format.js";
 import { rpcCommand } from "./rpc-command.js";
 
 export const groups = rpcCommand("listGroups", {
-  command: "groups <queue=name>",
+  command: "list <queue=name>",
   summary: "list the groups of a queue that have the most pending jobs",
-  examples: ["corvo groups emails.send", "corvo groups emails.send --group acme"],
+  examples: ["corvo group list emails.send", "corvo group list emails.send --group acme"],
   notes: [
-    "A job joins a group with corvo enqueue --group. A group is listed only while it has unfinished jobs or its own weight (see corvo weight).",
+    "A job joins a group with corvo enqueue --group. A group is listed only while it has unfinished jobs or its own weight (see corvo group set-weight).",
   ],
   overrides: { group: "group <name>" },
   table: () => ({
@@ -28,10 +28,9 @@ export const groups = rpcCommand("listGroups", {
 });
 
 export const ageing = rpcCommand("setAgeing", {
-  command: "ageing <queue=name> <duration=ageing_ms>",
-  aliases: ["aging"],
+  command: "set-ageing <queue=name> <duration=ageing_ms>",
   summary: "let jobs gain priority while they wait, so that urgent jobs cannot starve them",
-  examples: ["corvo ageing emails.send 30s", "corvo ageing emails.send none"],
+  examples: ["corvo queue set-ageing emails.send 30s", "corvo queue set-ageing emails.send none"],
   notes: [
     "A job that has waited for <duration> ranks like a new job of the next higher priority. Pass 0 or none to turn ageing off.",
   ],
@@ -44,7 +43,7 @@ export const ageing = rpcCommand("setAgeing", {
 export const demand = rpcCommand("getDemand", {
   command: "demand <queue=queues...>",
   summary: "show how many jobs are running or could start now, to decide how many workers you need",
-  examples: ["corvo demand emails.send", "corvo demand emails.send reports.build -o name"],
+  examples: ["corvo queue demand emails.send", "corvo queue demand emails.send reports.build -o name"],
   notes: [
     "Demand leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit, for their sequence or for a paused queue. With several queues, you get the total. With -o name, only the number is printed.",
   ],

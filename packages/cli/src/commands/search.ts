@@ -74,7 +74,6 @@ export const search: CommandSpec = {
 export const listJobs: CommandSpec = {
   ...search,
   name: "list",
-  aliases: ["jobs", "ls"],
   summary: "list jobs in a table, optionally filtered",
   examples: ["corvo list", "corvo list --state active --queue emails.send", "corvo list --fields id,state,tags.tenant"],
   notes: ["A job must match all filters. Run corvo help filters for the syntax of --where."],

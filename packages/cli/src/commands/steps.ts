@@ -18,7 +18,7 @@ export const steps: CommandSpec = {
   summary: "list a job's durable steps, and what they are waiting for",
   watch: true,
   list: true,
-  examples: [`corvo steps ${exampleId}`, `corvo steps ${exampleId} -o wide`],
+  examples: [`corvo job steps ${exampleId}`, `corvo job steps ${exampleId} -o wide`],
   notes: ["To run a finished job again from one of its steps, use corvo retry --from-step."],
   async run(session, [job]) {
     const jobId = await singleJobId(session, job);
@@ -90,7 +90,7 @@ export const signal: CommandSpec = {
   args: "<job> <name> [value]",
   summary: "send a signal to a job",
   mutates: true,
-  examples: [`corvo signal ${exampleId} paid`, `corvo signal ${exampleId} shipped '{"carrier": "DHL"}'`],
+  examples: [`corvo job signal ${exampleId} paid`, `corvo job signal ${exampleId} shipped '{"carrier": "DHL"}'`],
   flags: [
     { flags: "--queue <queue>", description: "treat <job> as the unique key of a job in this queue" },
     requestIdFlag,

@@ -1,4 +1,4 @@
-// `corvo retention` and `corvo text-index` show and control what a queue keeps on disk.
+// `corvo retention` and `corvo queue set-text-index` show and control what a queue keeps on disk.
 
 import type { Queue, Retention } from "@corvo/gen/corvo/rest-types.js";
 import { parsePeriodMs, parseSize, periodText, retentionLosses, sizeText } from "@corvo/sdk/where";
@@ -81,7 +81,7 @@ const show: CommandSpec = {
       defaultRetention(session),
     ]);
     if (!response.body.created_at)
-      throw new Failure(exitCodes.notFound, `queue "${name}" not found`, { hint: "list queues: corvo queues" });
+      throw new Failure(exitCodes.notFound, `queue "${name}" not found`, { hint: "list queues: corvo queue list" });
     const { retention = {}, text_index, unfinished_bytes = 0, finished_bytes = 0 } = response.body;
     const periods = states.map((state) => {
       const [ms, defaultMs] = [retention[`${state}_ms`], defaults[`${state}_ms`]];
@@ -164,12 +164,12 @@ export const retentionGroup: CommandGroup = {
 };
 
 export const textIndex: CommandSpec = {
-  name: "text-index",
+  name: "set-text-index",
   args: "<queue> <setting>",
   usage: "[options] <queue> (on | off)",
   summary: "index the words in a queue's payloads, to make searches for text fast",
   mutates: true,
-  examples: ["corvo text-index emails.send on", "corvo text-index emails.send off"],
+  examples: ["corvo queue set-text-index emails.send on", "corvo queue set-text-index emails.send off"],
   flags: [requestIdFlag],
   notes: [
     "Searches return the same jobs either way. Without the index, a search for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space. Existing jobs are indexed in the background.",
@@ -177,7 +177,7 @@ export const textIndex: CommandSpec = {
   async run(session, [name, given], flags) {
     const setting = parseChoice("the setting", given, ["on", "off"]);
     rejectWildcard(name);
-    await guardQueueName(session, name, `corvo text-index ${name} ${setting}`);
+    await guardQueueName(session, name, `corvo queue set-text-index ${name} ${setting}`);
     const request = { name, enabled: setting === "on", request_id: flags.requestId };
     session.printChange(
       await session.client.call("setTextIndex", request),

@@ -30,7 +30,6 @@ const listSubscriptions = rpcCommand("listSubscriptions", {
 
 export const subscriptionGroup: CommandGroup = {
   name: "subscription",
-  aliases: ["subscriptions"],
   summary: "notify workers over HTTP when jobs become available",
   subcommands: [listSubscriptions],
 };

@@ -71,7 +71,7 @@ async function verifyBackup(session: Session, path: string): Promise<void> {
     );
   } catch (error) {
     if (!(error instanceof Error) || !["BackupDamaged", "RestoreRefused"].includes(error.name)) throw error;
-    throw new Failure(exitCodes.failed, error.message, { hint: "create a new backup: corvo backup FILE" });
+    throw new Failure(exitCodes.failed, error.message, { hint: "create a new backup: corvo backup create FILE" });
   }
 }
 

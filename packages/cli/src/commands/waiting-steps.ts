@@ -1,4 +1,4 @@
-// `corvo workflows` shows at which steps jobs are waiting, and for how long.
+// `corvo job waiting-steps` shows at which steps jobs are waiting, and for how long.
 
 import { noteIfSharded } from "../output/shards.js";
 import { plural, shortDuration } from "../text/format.js";
@@ -7,9 +7,9 @@ import { rpcCommand } from "./rpc-command.js";
 const waitText = (ms: number): string => (ms < 1000 ? "0s" : shortDuration(ms - (ms % 1000)));
 
 export const waitingSteps = rpcCommand("listWaitingSteps", {
-  command: "workflows",
+  command: "waiting-steps",
   summary: "show how many jobs are waiting at each step, and for how long",
-  examples: ["corvo workflows", "corvo workflows --queue orders.fulfil"],
+  examples: ["corvo job waiting-steps", "corvo job waiting-steps --queue orders.fulfil"],
   notes: [
     "Steps are grouped by their pattern, which has * in place of numbers, IDs and everything after a slash. A job that is waiting at several steps counts once in each row. TYPICAL is the median time that the row's jobs have waited so far.",
     "To list or change the jobs of a row, pass its step to corvo list or corvo bulk, for example with --waiting-step 'translate/*'.",

@@ -1,7 +1,7 @@
 // `corvo webhook` manages webhooks, and inspects and retries their deliveries.
 
-import { type CommandGroup, flagValues } from "../core/command.js";
-import { noteUnknownEventType, rejectTogether } from "../input/values.js";
+import type { CommandGroup } from "../core/command.js";
+import { rejectTogether } from "../input/values.js";
 import { plural } from "../text/format.js";
 import { declared, rpcCommand } from "./rpc-command.js";
 
@@ -73,7 +73,6 @@ const setWebhook = rpcCommand("setWebhook", {
     rejectTogether(flags, "generate-secret", "remove-secret");
     rejectTogether(flags, "enabled", "disabled");
     rejectTogether(flags, "queue", "all-queues");
-    noteUnknownEventType(session, flagValues(flags, "event"));
     if (flags.removeSecret) request.secret = "";
     // The API keeps the secret and whether the webhook is enabled, but replaces the other settings.
     const webhooks = request.id === undefined ? [] : (await session.client.call("listWebhooks")).body;
@@ -106,7 +105,6 @@ const redeliver = rpcCommand("redeliverWebhook", {
 
 export const webhookGroup: CommandGroup = {
   name: "webhook",
-  aliases: ["webhooks"],
   summary: "send events to other systems over HTTP",
   subcommands: [listWebhooks, setWebhook, declared("webhook test"), declared("webhook deliveries"), redeliver],
 };

@@ -1,6 +1,6 @@
 // `corvo whoami` and `corvo auth status` show the caller's identity and whether authentication is on.
 
-import type { CommandGroup, CommandSpec } from "../core/command.js";
+import type { CommandSpec } from "../core/command.js";
 import { ServerError } from "../core/failure.js";
 import { printOne } from "../output/listing.js";
 import { isPlain } from "../output/pages.js";
@@ -19,7 +19,7 @@ export const whoami: CommandSpec = {
       );
       if (who.open)
         session.line(
-          "Authentication is off, so every client that can connect has admin access. To turn it on, create an API key: corvo keys create admin --role admin",
+          "Authentication is off, so every client that can connect has admin access. To turn it on, create an API key: corvo key create admin --role admin",
         );
       if (flags.capabilities !== true) return;
       for (const one of who.capabilities)
@@ -28,7 +28,7 @@ export const whoami: CommandSpec = {
   },
 };
 
-const authStatus: CommandSpec = {
+export const authStatus: CommandSpec = {
   name: "status",
   summary: "show whether authentication is on",
   examples: ["corvo auth status"],
@@ -47,10 +47,4 @@ const authStatus: CommandSpec = {
       ),
     );
   },
-};
-
-export const authGroup: CommandGroup = {
-  name: "auth",
-  summary: "show whether authentication is on",
-  subcommands: [authStatus],
 };

@@ -1,18 +1,18 @@
-// `corvo workers` lists workers, and `corvo worker` inspects, pauses or stops a single worker.
+// `corvo worker list` lists workers, and `corvo worker` inspects, pauses or stops a single worker.
 
 import type { Worker } from "@corvo/gen/corvo/rest-types.js";
 import { shortQueueList } from "@corvo/sdk/where";
-import type { CommandGroup, CommandSpec } from "../core/command.js";
+import type { CommandSpec } from "../core/command.js";
 import { exitCodes, Failure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { noteIfSharded } from "../output/shards.js";
 import { attempts } from "../text/format.js";
 import { rpcCommand } from "./rpc-command.js";
 
-export const workers = rpcCommand("listWorkers", {
-  command: "workers",
+export const listWorkers = rpcCommand("listWorkers", {
+  command: "list",
   summary: "list the workers that have fetched jobs or sent heartbeats",
-  examples: ["corvo workers"],
+  examples: ["corvo worker list"],
   table: (session) => ({
     empty: "No workers connected",
     columns: [
@@ -53,7 +53,7 @@ function queuesOf(worker: Worker): string {
 /** The maximum number of running jobs that `worker show` lists. */
 const shownJobs = 20;
 
-const show: CommandSpec = {
+export const showWorker: CommandSpec = {
   name: "show",
   args: "<id>",
   summary: "show a worker and the jobs it is running",
@@ -62,7 +62,7 @@ const show: CommandSpec = {
   async run(session, [id]) {
     const found = (await session.client.call("listWorkers")).body.filter((worker) => worker.id === id);
     if (found.length === 0)
-      throw new Failure(exitCodes.notFound, `worker "${id}" not found`, { hint: "corvo workers" });
+      throw new Failure(exitCodes.notFound, `worker "${id}" not found`, { hint: "corvo worker list" });
     const { jobs } = (await session.client.call("searchJobs", { worker_id: id, state: ["active"], limit: shownJobs }))
       .body;
     if (session.object({ workers: found, jobs })) return;
@@ -82,9 +82,3 @@ function print(session: Session, worker: Worker): void {
   if (order && !worker.capabilities?.includes(order))
     session.line(`This worker does not support "${order}". The server only stops assigning jobs to it.`);
 }
-
-export const workerGroup: CommandGroup = {
-  name: "worker",
-  summary: "inspect, pause or stop a worker",
-  subcommands: [show],
-};

@@ -67,7 +67,6 @@ function countsText(counts: Batch | GetChildrenResponse): string {
 
 export const batchGroup: CommandGroup = {
   name: "batch",
-  aliases: ["batches"],
   summary: "track a group of jobs and run a callback when all have finished",
   subcommands: [declared("batch create"), enqueueBatch, declared("batch seal"), showBatch],
 };
@@ -103,16 +102,14 @@ const listChains = rpcCommand("listChains", {
 
 export const chainGroup: CommandGroup = {
   name: "chain",
-  aliases: ["chains"],
   summary: "inspect chains of jobs that run in sequence",
   subcommands: [showChain, listChains],
 };
 
 export const dependencies = rpcCommand("getDependencies", {
-  command: "deps <job>",
-  aliases: ["dependencies"],
+  command: "dependencies <job>",
   summary: "show a job's dependencies and the jobs that depend on it",
-  examples: [`corvo deps ${exampleJob}`],
+  examples: [`corvo job dependencies ${exampleJob}`],
   print({ depends_on: dependencies, dependents }, session) {
     if (dependencies.length === 0) session.line("no dependencies");
     for (const { job_id: id, state, met, reason } of dependencies) {
@@ -127,7 +124,7 @@ export const dependencies = rpcCommand("getDependencies", {
 export const children = rpcCommand("getChildren", {
   command: "children <job>",
   summary: "list a job's child jobs and their states",
-  examples: [`corvo children ${exampleJob}`],
+  examples: [`corvo job children ${exampleJob}`],
   table: (session) => ({
     empty: "",
     onFirstPage({ body }) {

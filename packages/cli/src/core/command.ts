@@ -21,7 +21,7 @@ export type Flags = Readonly<Record<string, string | boolean | readonly string[]
 interface Named {
   /** The word that selects the command. */
   name: string;
-  /** Alternative names, which the list of commands does not show. */
+  /** Other verbs that select the command under its noun. The help does not show them. */
   aliases?: readonly string[];
   summary: string;
   /** The heading under which the help lists the command. commands/index.ts sets it. */
@@ -29,6 +29,10 @@ interface Named {
 }
 
 export interface CommandSpec extends Named {
+  /** The one word by which a noun's command is taught, such as `retry`. commands/index.ts sets it. */
+  shortName?: string;
+  /** The one word that selected the command in Corvo 0.3, and still does. commands/index.ts sets it. */
+  legacyName?: string;
   /** The command that this one adds flags to, and replaces. */
   extends?: CommandSpec;
   /** The positional arguments, for example `<queue> [payload]`. */
@@ -76,6 +80,25 @@ export function leaves(commands: readonly AnyCommand[]): { path: readonly string
       ? command.subcommands.map((spec) => ({ path: [command.name, spec.name], spec }))
       : [{ path: [command.name], spec: command }],
   );
+}
+
+/** Returns the words after `corvo` by which the help, messages and documentation call a command. */
+export const taughtName = ({ path, spec }: { path: readonly string[]; spec: CommandSpec }): string =>
+  spec.shortName ?? path.join(" ");
+
+/** Returns what the help offers as the first word: the nouns and other commands, and then the short names. */
+export function taughtWords(commands: readonly AnyCommand[]): AnyCommand[] {
+  const short = commands.flatMap((noun) =>
+    leaves([noun]).flatMap(({ spec }) =>
+      spec.shortName === undefined ? [] : copy(spec, { name: spec.shortName, heading: noun.heading }),
+    ),
+  );
+  return [...commands, ...short];
+}
+
+/** Copies a command with some changes. Unlike spreading, this does not evaluate the getter of its flags. */
+export function copy<T extends AnyCommand>(command: T, changes: Partial<CommandSpec>): T {
+  return Object.assign(Object.defineProperties({} as T, Object.getOwnPropertyDescriptors(command)), changes);
 }
 
 /** Returns the value of a flag, or undefined if it was not passed. */

@@ -126,16 +126,16 @@ const lists: Readonly<Record<string, string>> = {
   batch: "corvo batch list",
   batches: "corvo batch list",
   chains: "corvo chain list",
-  schedules: "corvo schedules",
+  schedules: "corvo schedule list",
   webhooks: "corvo webhook list",
   subscriptions: "corvo subscription list",
   "approval-policies": "corvo approval-policy list",
-  namespace: "corvo namespaces list",
-  namespaces: "corvo namespaces list",
-  role: "corvo roles list",
-  roles: "corvo roles list",
-  keys: "corvo keys list",
-  bulk: "corvo operations",
+  namespace: "corvo namespace list",
+  namespaces: "corvo namespace list",
+  role: "corvo role list",
+  roles: "corvo role list",
+  keys: "corvo key list",
+  bulk: "corvo operation list",
 };
 const ofJobs = new Set(["jobs", "ack", "fail", "release"]);
 
@@ -168,7 +168,7 @@ function hintOf(response: ErrorResponse, exitCode: number): string | undefined {
     case "OUTCOME_UNKNOWN":
       return "the request may have succeeded; check before you retry, or retry with the same --request-id";
     case "DISK_FULL":
-      return "delete old finished jobs with corvo purge --older-than 24h, or enlarge the server's disk";
+      return "delete old finished jobs with corvo job purge --older-than 24h, or enlarge the server's disk";
     case "MEMORY_FULL":
       return "raise --max-memory on the server, or let workers catch up if there is a backlog";
     case "RATE_LIMITED":

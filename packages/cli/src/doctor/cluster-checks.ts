@@ -191,9 +191,9 @@ export const diverged = (node: string): Finding =>
 const growthCauses: Readonly<Record<string, [what: string, remedy: string]>> = {
   finished: [
     "finished jobs",
-    "find the largest queues with corvo queues and keep fewer of their jobs with corvo retention set",
+    "find the largest queues with corvo queue list and keep fewer of their jobs with corvo retention set",
   ],
-  unfinished: ["a growing backlog", "find the backlog with corvo queues and start more workers"],
+  unfinished: ["a growing backlog", "find the backlog with corvo queue list and start more workers"],
   other: ["the files of other programs", "find those files with du and move them"],
 };
 
@@ -255,6 +255,6 @@ function shards(groups: readonly ShardStatus[]): Finding {
   return warn(
     "shards",
     `the server has ${groups.length} shards but ${cause}, so one shard does all the work`,
-    "give each application a namespace of its own (corvo namespaces create NAME), or run a server with one shard",
+    "give each application a namespace of its own (corvo namespace create NAME), or run a server with one shard",
   );
 }

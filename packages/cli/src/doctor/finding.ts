@@ -38,7 +38,7 @@ const freeBytesMin = 256 * mib;
 const freeBytesLow = 2048 * mib;
 
 export const diskAdvice = [
-  "see what uses the disk with corvo status, then enlarge the disk, work off the backlog, or delete finished jobs (including dead ones) with corvo purge; Corvo rejects new jobs when the disk is full",
+  "see what uses the disk with corvo status, then enlarge the disk, work off the backlog, or delete finished jobs (including dead ones) with corvo job purge; Corvo rejects new jobs when the disk is full",
   "docs/operations/troubleshooting.md#the-disk-is-filling-up",
 ] as const;
 

@@ -72,13 +72,18 @@ function attentionFindings({ kind, message = "", jobs }: Attention): Finding[] {
         fail(
           "queues",
           `${jobs === 1 ? "1 job is" : `${jobs} jobs are`} ready to run. ${message}`,
-          "start a worker for this queue, and check that producers and workers use the same queue name: corvo workers",
+          "start a worker for this queue, and check that producers and workers use the same queue name: corvo worker list",
           "docs/operations/troubleshooting.md#a-queue-has-no-workers",
         ),
       ];
     case "dying":
       return [
-        warn("queues", message, "corvo errors lists the causes", "docs/operations/troubleshooting.md#jobs-are-dying"),
+        warn(
+          "queues",
+          message,
+          "corvo error list lists the causes",
+          "docs/operations/troubleshooting.md#jobs-are-dying",
+        ),
       ];
     case "growing":
       return [

@@ -137,7 +137,7 @@ async function access(session: Session): Promise<Finding[]> {
         warn(
           "access",
           "authentication is off, so every client that can connect has admin access",
-          "turn it on by creating an API key: corvo keys create admin --role admin",
+          "turn it on by creating an API key: corvo key create admin --role admin",
         ),
       ];
     return [ok("access", `signed in as ${who.principal} (${who.role}) in namespace ${who.namespace}`)];

@@ -46,7 +46,7 @@ const conditionFlags = new RequestFlags(fields, {
     },
     waiting_step: {
       flag: "waiting-step <step>",
-      description: "matches jobs that are waiting at the step with this name or pattern (see corvo workflows)",
+      description: "matches jobs that are waiting at the step with this name or pattern (see corvo job waiting-steps)",
     },
     waiting_for: {
       flag: "waiting-for <kinds>",
@@ -72,7 +72,7 @@ const conditionFlags = new RequestFlags(fields, {
     limit_name: "limit-name <name>",
     error_group: {
       flag: "error-group <id>",
-      description: "matches jobs whose last error is in this group (see corvo errors)",
+      description: "matches jobs whose last error is in this group (see corvo error list)",
     },
   },
 });

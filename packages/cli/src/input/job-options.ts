@@ -1,4 +1,4 @@
-// The flags for a new job and for a schedule, which `corvo enqueue` and `corvo schedule create` share. Every field of
+// The flags for a new job and for a schedule, which `corvo enqueue` and `corvo schedule set` share. Every field of
 // `EnqueueRequest` becomes a flag, unless this file omits it or gives it a friendlier form.
 
 import { methods } from "@corvo/gen/corvo/cli.js";

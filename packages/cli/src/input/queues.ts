@@ -50,6 +50,6 @@ export async function guardQueueName(session: Session, name: string, again: stri
   if (suggestion === undefined)
     return session.note(`note: there is no queue “${name}” on ${session.client.server} yet`);
   throw new Failure(exitCodes.notFound, `no queue “${name}” on ${session.client.server}`, {
-    hint: `did you mean “${suggestion}”?   ·   list queues: corvo queues   ·   use the new name anyway: ${again} -y`,
+    hint: `did you mean “${suggestion}”?   ·   list queues: corvo queue list   ·   use the new name anyway: ${again} -y`,
   });
 }

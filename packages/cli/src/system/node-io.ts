@@ -24,7 +24,7 @@ import type { Io, Loaders, Machine } from "../core/io.js";
 import { isProgram, startProgram } from "./child-process.js";
 import { exclusively } from "./file-lock.js";
 
-/** If the reader has exited (`corvo queues | head -1`), that is not an error. */
+/** If the reader has exited (`corvo queue list | head -1`), that is not an error. */
 function outputFailed(error: NodeJS.ErrnoException): void {
   if (error.code === "EPIPE") process.exit(exitCodes.ok);
   process.stderr.write(`error: standard output cannot be written: ${error.message}\n`);

@@ -79,6 +79,6 @@ export async function perform(session: Session, queue: string, { name }: Action)
   const request = { action: "retry", token: plan.token, expected_count: plan.count };
   const done = (await session.client.call("bulk", request, { serverWaitMs: 60_000 })).body;
   return done.bulk_operation_id
-    ? `retry of ${plural(plan.count, "job")} continues in the background: corvo op watch ${done.bulk_operation_id}`
+    ? `retry of ${plural(plan.count, "job")} continues in the background: corvo operation watch ${done.bulk_operation_id}`
     : `${plural(done.affected ?? 0, "job")} of ${queue} retried`;
 }

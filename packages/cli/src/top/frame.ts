@@ -173,7 +173,7 @@ function help(): string[] {
     " [1] queues   [5] workers   [?] keys   [q] quit",
     "j k or arrows: select a row     /: filter by name (Enter applies)     -: clear the filter",
     "x: pause or resume the selected queue, or retry its dead jobs (asks first)",
-    "To get these numbers as JSON, run: corvo queues -o json",
+    "To get these numbers as JSON, run: corvo queue list -o json",
   ];
 }
 

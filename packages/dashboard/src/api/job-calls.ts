@@ -16,7 +16,7 @@ export const cancel = (jobId: string, note = "") =>
 export const forceCancel = (jobId: string) =>
   call(method.cancelJob, { jobId, force: true }, corvo("cancel", jobId, ...flag("force", true)));
 export const hold = (jobId: string, note = "") =>
-  call(method.holdJob, { jobId, note }, corvo("hold", jobId, ...flag("note", note)));
+  call(method.holdJob, { jobId, note }, corvo("job", "hold", jobId, ...flag("note", note)));
 /** Returns the call that approves or rejects a hold or a question. `holdId` must be the ID of what the user has seen. */
 export function decide(verb: "approve" | "reject", jobId: string, holdId: string, note = ""): Call<{ status: string }> {
   const input = { jobId, holdId, note };
@@ -39,8 +39,8 @@ export function revise(
   return call(method.rejectJob, { jobId, holdId, note, revise: true, ...from }, command);
 }
 export const move = (jobId: string, queue: string) =>
-  call(method.moveJob, { jobId, queue }, corvo("move", jobId, queue || "QUEUE"));
-export const remove = (jobId: string) => call(method.deleteJob, { jobId }, corvo("delete", jobId));
+  call(method.moveJob, { jobId, queue }, corvo("job", "move", jobId, queue || "QUEUE"));
+export const remove = (jobId: string) => call(method.deleteJob, { jobId }, corvo("job", "delete", jobId));
 export const prefer = (jobId: string) =>
   call(
     method.changeJobPriority,

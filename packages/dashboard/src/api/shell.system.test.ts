@@ -10,7 +10,9 @@ it.each(["it's $(id)", "a\u0003id\n", "\u001b[201~'\\\u007f\u009b1"])("quotes %j
 it("lets no name become a flag", () => {
   expect(corvo("enqueue", "--server=http://evil.example", "{}")).toBe("");
   expect(corvo("list", ...flag("queue", "--server=evil"))).toBe("corvo list --queue=--server=evil");
-  expect(corvo("clear", "mail", ...flag("y", true), ...flag("quiet", false))).toBe("corvo clear mail -y");
+  expect(corvo("queue", "clear", "mail", ...flag("y", true), ...flag("quiet", false))).toBe(
+    "corvo queue clear mail -y",
+  );
 });
 
 /** One word as fish reads it: unlike in POSIX shells, `\\` and `\'` are escapes between single quotes too. */

@@ -7,10 +7,14 @@ import { corvo, flag } from "./shell.js";
 const { retryJob } = JobService.method;
 
 export const signal = (jobId: string, name: string, valueJson: string) =>
-  call(StepService.method.signalJob, { jobId, name, valueJson }, corvo("signal", jobId, name || "NAME", valueJson));
+  call(
+    StepService.method.signalJob,
+    { jobId, name, valueJson },
+    corvo("job", "signal", jobId, name || "NAME", valueJson),
+  );
 
 export const deleteSignals = (jobId: string, name: string) =>
-  call(StepService.method.deleteSignals, { jobId, name }, corvo("delete-signals", jobId, name));
+  call(StepService.method.deleteSignals, { jobId, name }, corvo("job", "delete-signals", jobId, name));
 
 /** Which steps a retry runs again. See `RetryJobRequest`. */
 export interface RetryChoice {

@@ -48,7 +48,7 @@ export function SignIn({ onSignedIn }: { onSignedIn(): void }) {
         <p className="t-12 muted">
           Need a key? Ask an admin to run
           <br />
-          <code>corvo keys create NAME --role operator</code>
+          <code>corvo key create NAME --role operator</code>
         </p>
       </form>
     </main>

@@ -94,10 +94,10 @@ export function formatTime(ms: number): string {
   return new Date(ms).toISOString();
 }
 
-/** Returns a CLI command for a queue, or undefined if a terminal cannot show the queue's name. */
+/** Returns a `corvo queue` command, or undefined if a terminal cannot show the queue's name. */
 export function commandFor(verb: string, queue: string, ...values: number[]): string | undefined {
   const quoted = quoteForShell(queue);
-  return quoted && ["corvo", verb, ...(queue.startsWith("-") ? ["--"] : []), quoted, ...values].join(" ");
+  return quoted && ["corvo queue", verb, ...(queue.startsWith("-") ? ["--"] : []), quoted, ...values].join(" ");
 }
 
 /**

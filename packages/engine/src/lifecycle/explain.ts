@@ -284,7 +284,7 @@ function paused(subject: ExplainSubject, found: Reason[]): void {
       actor,
       atMs,
       detail: reason,
-      remedy: argument && `corvo resume --pattern ${argument}${namespace}`,
+      remedy: argument && `corvo queue resume --pattern ${argument}${namespace}`,
     });
   }
   if (!queue.paused) return;

@@ -1409,7 +1409,7 @@ class Webhooks(Calls):
                 `--webhook-allow-private`. The maximum length is 2,048 characters.
             id: The ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID.
             events: The event types to send, such as `completed` or `dead`. The default is `*`, which means
-                all types. The list can have at most 64 items.
+                all types. An unknown type is rejected. The list can have at most 64 items.
             secret: A secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send
                 an empty string to remove the secret. If the secret starts with `whsec_`, Corvo decodes the rest
                 as base64 for the `webhook-signature` header, as Standard Webhooks specifies. The
@@ -3232,7 +3232,7 @@ class SyncWebhooks(SyncCalls):
                 `--webhook-allow-private`. The maximum length is 2,048 characters.
             id: The ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID.
             events: The event types to send, such as `completed` or `dead`. The default is `*`, which means
-                all types. The list can have at most 64 items.
+                all types. An unknown type is rejected. The list can have at most 64 items.
             secret: A secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send
                 an empty string to remove the secret. If the secret starts with `whsec_`, Corvo decodes the rest
                 as base64 for the `webhook-signature` header, as Standard Webhooks specifies. The

@@ -70,7 +70,7 @@ _WORKER_OPTIONS: dict[str, tuple[Callable[[str], Any], str, str]] = {
     "process_max_memory": (str, "SIZE", "replace a process of the pool that has grown larger (default: --max-memory)"),
     "setup_timeout": (float, "SECONDS", "how long a process of the pool may take to start"),
     "kill_grace": (float, "SECONDS", "how long a process of the pool may clean up before it is killed"),
-    "worker_id": (str, "ID", "the worker's name in the dashboard and in `corvo workers` (default: HOST:PID)"),
+    "worker_id": (str, "ID", "the worker's name in the dashboard and in `corvo worker list` (default: HOST:PID)"),
     "hostname": (str, "HOST", "the host name that is shown for this worker (default: this machine's name)"),
     "health": (str, "ADDRESS", "serve /livez, /readyz and /metrics at this address, such as :8081"),
     "schedule_set": (

@@ -108,12 +108,12 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
   }
   if (preview !== undefined && !isRefusal(preview) && depth === 0 && reason.name === "cancelled")
     reason.message += describeLeftWork(preview);
-  reason.remedy = `corvo ${refusal ? "steps" : "retry"} ${jobId}`;
+  reason.remedy = refusal ? `corvo job steps ${jobId}` : `corvo retry ${jobId}`;
   if (refusal?.reason === "DEADLOCK") reason.remedy = "remedy" in refusal ? (refusal.remedy as string) : undefined;
   const child = refusal?.field === "job_id" ? await findJob(deps, call, jobId) : undefined;
   const parent = child && (await findJob(deps, call, child.parentId));
   if (child === undefined || parent === undefined) return;
-  if (jobStateNames[child.state] === "completed") reason.remedy = `corvo steps ${parent.id}`;
+  if (jobStateNames[child.state] === "completed") reason.remedy = `corvo job steps ${parent.id}`;
   else if (parent.endedIndex === 0 || depth === parentsMax) reason.remedy = `corvo explain ${parent.id}`;
   else await recommendRetry(deps, call, parent.id, reason, depth + 1);
 }

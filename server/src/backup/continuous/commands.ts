@@ -51,7 +51,7 @@ export async function restoreFromBucket(options: BucketOptions, request: BucketR
   request.signal?.addEventListener("abort", () => bucket.close());
   const restore = async (root: string): Promise<RestoredTimeline> => {
     const { timeline: number, cluster } = request;
-    const listHint = `list the timelines with corvo backups ${bucket.url}`;
+    const listHint = `list the timelines with corvo backup list ${bucket.url}`;
     if (number !== undefined && !(await timelineNumbers(bucket)).includes(number))
       throw new BackupError(`the backup has no timeline ${number}`, listHint);
     const all = number === undefined ? await readTimelines(bucket) : [await readTimeline(bucket, number)];

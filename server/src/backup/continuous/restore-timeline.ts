@@ -61,7 +61,7 @@ export async function chooseTimeline(
   if (candidates.length === 1) return candidates[0];
   throw new BackupError(
     `timelines ${candidates.map(({ claim }) => claim.number).join(" and ")} were written at the same time by different servers`,
-    `compare them with corvo backups ${bucket.url}, and choose one with corvo restore --timeline`,
+    `compare them with corvo backup list ${bucket.url}, and choose one with corvo restore --timeline`,
   );
 }
 

@@ -163,7 +163,7 @@ export class Undelete {
         });
         await restore.run().catch((cause) => {
           if (!(cause instanceof ObjectDamaged)) throw cause;
-          const hint = `run corvo backups ${bucket.url}; use a --since within its last period, or --at with a time before the delete`;
+          const hint = `run corvo backup list ${bucket.url}; use a --since within its last period, or --at with a time before the delete`;
           throw new BackupError(cause.message, hint);
         });
       }

@@ -21,8 +21,8 @@ export function* diskSpace({ shards, options, reports, diskUsage }: Observed): G
   const { unfinished, finished } = diskUsage.read();
   const hint =
     unfinished > finished
-      ? "free up space, enlarge the disk, start more workers, or delete a backlog that you do not need with corvo clear"
-      : "free up space, enlarge the disk, or delete finished jobs, including dead ones, with corvo purge";
+      ? "free up space, enlarge the disk, start more workers, or delete a backlog that you do not need with corvo queue clear"
+      : "free up space, enlarge the disk, or delete finished jobs, including dead ones, with corvo job purge";
   if (isLow)
     yield {
       starts: "disk space is low",

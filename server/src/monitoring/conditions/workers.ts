@@ -128,7 +128,7 @@ export class ExpiredLeases {
       log.warn(
         "more jobs died because their workers stopped responding; they are not logged individually for the next minute",
         {
-          hint: "run corvo errors to see why jobs are failing",
+          hint: "run corvo error list to see why jobs are failing",
         },
       );
   }

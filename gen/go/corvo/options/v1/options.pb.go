@@ -1185,7 +1185,7 @@ func (x *Command) GetMayNeedArchive() bool {
 // A template is a text in which `{field}` stands for a field of the response or, failing that, of the request.
 type CliCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The command's one or two words, followed by its positional arguments: `<required>`, `[optional]` or `<several...>`.
+	// The command's noun and verb, followed by its positional arguments: `<required>`, `[optional]` or `<several...>`.
 	// An argument sets the field of the same name, and `<queue=name>` is shown as `<queue>` but sets the field `name`.
 	// An argument called `job` sets `job_id` and accepts prefixes, `@last` and `-`. With `<job...>`, the method is called
 	// once for each job. An argument called `queue` is checked for typos before anything changes.

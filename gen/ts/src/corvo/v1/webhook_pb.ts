@@ -220,7 +220,7 @@ export type SetWebhookRequest = Message<"corvo.v1.SetWebhookRequest"> & {
 
   /**
    * The event types to send, such as `completed` or `dead`. The names are not case-sensitive. The default is `*`, which
-   * means all types.
+   * means all types. An unknown type is rejected.
    *
    * @generated from field: repeated string events = 3;
    */

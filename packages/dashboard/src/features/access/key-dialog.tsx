@@ -61,7 +61,7 @@ export function KeyDialog({ onClose }: { onClose(): void }) {
       AuthService.method.setApiKey,
       { name: name.trim(), role, queueScope: queueScope.trim(), expiresAt },
       corvo(
-        ...["keys", "create", name.trim() || "NAME", ...flag("role", role)],
+        ...["key", "create", name.trim() || "NAME", ...flag("role", role)],
         ...[...flag("queues", queueScope.trim()), ...flag("expires-at", expiresAt)],
       ),
     );

@@ -21,7 +21,7 @@ import { AccessTabs } from "./tabs.js";
 
 const { listApiKeys, setApiKey, deleteApiKey } = AuthService.method;
 const revoke = ({ keyHash }: ApiKey) =>
-  call(deleteApiKey, { keyHash }, corvo("keys", "revoke", keyHash, ...flag("y", true)));
+  call(deleteApiKey, { keyHash }, corvo("key", "revoke", keyHash, ...flag("y", true)));
 
 export default function KeysPage() {
   const keys = useLive(listApiKeys, {}, { everyMs: 30_000 });
@@ -34,7 +34,7 @@ export default function KeysPage() {
     <>
       <PageHead
         title="Access"
-        call={call(listApiKeys, {}, corvo("keys", "list"))}
+        call={call(listApiKeys, {}, corvo("key", "list"))}
         summary={
           who.open ? (
             <b>Authentication is off. Create an API key to turn it on.</b>
@@ -51,7 +51,7 @@ export default function KeysPage() {
       <Loaded query={keys}>
         {({ keys: rows }) =>
           rows.length === 0 ? (
-            <Empty title="No API keys yet" command="corvo keys create ada --role admin">
+            <Empty title="No API keys yet" command="corvo key create ada --role admin">
               The first key must have the admin role.
             </Empty>
           ) : (

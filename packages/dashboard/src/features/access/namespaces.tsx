@@ -22,8 +22,8 @@ import { AccessTabs } from "./tabs.js";
 
 const { listNamespaces, createNamespace, deleteNamespace } = NamespaceService.method;
 const add = (name: string, shard: number | undefined) =>
-  call(createNamespace, { name, shard }, corvo("namespaces", "create", name || "NAME", ...flag("shard", shard)));
-const remove = (name: string) => call(deleteNamespace, { name }, corvo("namespaces", "delete", name));
+  call(createNamespace, { name, shard }, corvo("namespace", "create", name || "NAME", ...flag("shard", shard)));
+const remove = (name: string) => call(deleteNamespace, { name }, corvo("namespace", "delete", name));
 const nameRule = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 
 export default function NamespacesPage() {
@@ -38,7 +38,7 @@ export default function NamespacesPage() {
       <PageHead
         title="Access"
         summary="Each namespace has its own queues, jobs and keys."
-        call={call(listNamespaces, {}, corvo("namespaces", "list"))}
+        call={call(listNamespaces, {}, corvo("namespace", "list"))}
       >
         <ActionButton method={createNamespace} icon="plus" onClick={() => setAdds(true)}>
           Create namespace

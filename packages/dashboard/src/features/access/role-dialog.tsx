@@ -96,5 +96,5 @@ const setRole = (name: string, permissions: Permissions) =>
   call(
     AuthService.method.setRole,
     { name, permissions: [...permissions] },
-    corvo("roles", "set", name || "NAME", ...permissions.flatMap((one) => flag("allow", grantText(one)))),
+    corvo("role", "set", name || "NAME", ...permissions.flatMap((one) => flag("allow", grantText(one)))),
   );

@@ -17,7 +17,7 @@ import { RoleDialog } from "./role-dialog.js";
 import { AccessTabs } from "./tabs.js";
 
 const { listRoles, setRole, deleteRole } = AuthService.method;
-const remove = (name: string) => call(deleteRole, { name }, corvo("roles", "delete", name));
+const remove = (name: string) => call(deleteRole, { name }, corvo("role", "delete", name));
 
 export default function RolesPage() {
   const roles = useLive(listRoles, {}, { everyMs: 30_000 });
@@ -45,7 +45,7 @@ export default function RolesPage() {
       <PageHead
         title="Access"
         summary="A role defines what an API key is allowed to do. The built-in roles are readonly, worker, app, operator and admin."
-        call={call(listRoles, {}, corvo("roles", "list"))}
+        call={call(listRoles, {}, corvo("role", "list"))}
       >
         <ActionButton method={setRole} icon="plus" onClick={() => setEdited("new")}>
           Create role
@@ -55,7 +55,7 @@ export default function RolesPage() {
       <Loaded query={roles}>
         {({ roles: rows }) =>
           rows.length === 0 ? (
-            <Empty title="No custom roles yet" command="corvo roles set triage --allow jobs:read+retry+cancel">
+            <Empty title="No custom roles yet" command="corvo role set triage --allow jobs:read+retry+cancel">
               Create a custom role if the built-in roles allow too much or too little.
             </Empty>
           ) : (

@@ -20,5 +20,6 @@ export function bulkCommand(action: BulkAction, { ids, where, queue, minutes, no
   const bulk = corvo("bulk", action, ...flag("where", where), ...flag("to", to), ...how);
   if (where !== undefined) return bulk;
   if (how.length > 0) return `printf '%s\\n' ${ids.join(" ")} | ${bulk}`;
-  return corvo(action, ...ids, to, ...flag("y", action === "delete"));
+  const noun = ["hold", "move", "delete"].includes(action) && "job";
+  return corvo(noun, action, ...ids, to, ...flag("y", action === "delete"));
 }

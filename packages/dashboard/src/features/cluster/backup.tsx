@@ -55,7 +55,7 @@ async function download(signal: AbortSignal, onProgress: (size: number) => void)
   for await (const { data } of admin.backup({}, { signal })) {
     size += data.length;
     if (size > bytesMax)
-      throw new Error(`the browser cannot download more than ${bytes(bytesMax)}. Run "corvo backup" instead`);
+      throw new Error(`the browser cannot download more than ${bytes(bytesMax)}. Run "corvo backup create" instead`);
     parts.push(new Blob([data as Uint8Array<ArrayBuffer>]));
     onProgress(size);
   }

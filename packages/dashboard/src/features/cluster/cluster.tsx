@@ -28,7 +28,7 @@ import { DiskUsage } from "./disk-usage.js";
 import { StorageHealth } from "./storage-health.js";
 
 const { getClusterStatus, transferLeadership, drainNode, undrainNode } = ClusterService.method;
-const backup = corvo("backup", "corvo.backup");
+const backup = corvo("backup", "create", "corvo.backup");
 
 export default function ClusterPage() {
   const cluster = useWatched("cluster");

@@ -55,7 +55,7 @@ export default function FailuresPage() {
     <>
       <PageHead
         title="Failures"
-        call={call(StatsService.method.listErrorGroups, {}, corvo("errors"))}
+        call={call(StatsService.method.listErrorGroups, {}, corvo("error", "list"))}
         summary={groups && <Summary groups={groups} />}
       >
         <Choice label="Error state" value={state} choices={states} onChoose={setState} />

@@ -90,7 +90,7 @@ export default function InboxPage() {
       <section className="list" aria-label="Jobs waiting for approval">
         <PageHead
           title="Inbox"
-          call={call(SearchService.method.searchJobs, { state: ["held"] }, corvo("held"))}
+          call={call(SearchService.method.searchJobs, { state: ["held"] }, corvo("job", "held"))}
           count={String(held.length)}
           summary={oldest === undefined ? <b>Nothing to approve.</b> : `Longest wait: ${duration(now - oldest)}`}
         />

@@ -45,7 +45,7 @@ export default function LimitsPage() {
     <>
       <PageHead
         title="Limits"
-        call={call(method.listLimits, {}, corvo("limits"))}
+        call={call(method.listLimits, {}, corvo("limit", "list"))}
         count={all && exact(all.length)}
         summary={all?.length ? <Summary limits={all} /> : undefined}
       >

@@ -23,7 +23,7 @@ export default function OperationsPage() {
     <>
       <PageHead
         title="Bulk operations"
-        call={call(listBulkTasks, {}, corvo("operations"))}
+        call={call(listBulkTasks, {}, corvo("operation", "list"))}
         summary={tasks.data && <b>{running === 0 ? "No bulk operations are running." : `${running} running.`}</b>}
       />
       <Loaded query={tasks}>
@@ -81,7 +81,7 @@ function Result({ task }: { task: BulkTask }) {
 
 function Stop({ id }: { id: string }) {
   const act = useAct();
-  const stop = call(cancelBulkTask, { id }, corvo("op", "cancel", id));
+  const stop = call(cancelBulkTask, { id }, corvo("operation", "cancel", id));
   return (
     <ActionButton
       call={stop}

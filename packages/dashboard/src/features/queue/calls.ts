@@ -11,19 +11,20 @@ const { method } = QueueService;
 
 /** Returns the call that pauses a queue. */
 export const pause = (name: string, note = "") =>
-  call(method.pauseQueue, { name, note }, corvo("pause", name, ...flag("note", note)));
-export const resume = (name: string) => call(method.resumeQueue, { name }, corvo("resume", name));
+  call(method.pauseQueue, { name, note }, corvo("queue", "pause", name, ...flag("note", note)));
+export const resume = (name: string) => call(method.resumeQueue, { name }, corvo("queue", "resume", name));
 export const pausePattern = (pattern: string) =>
-  call(method.pauseQueues, { pattern }, corvo("pause", ...flag("pattern", pattern)));
+  call(method.pauseQueues, { pattern }, corvo("queue", "pause", ...flag("pattern", pattern)));
 export const resumePattern = (pattern: string) =>
-  call(method.resumeQueues, { pattern }, corvo("resume", ...flag("pattern", pattern)));
+  call(method.resumeQueues, { pattern }, corvo("queue", "resume", ...flag("pattern", pattern)));
 export const drain = (name: string) =>
-  call(method.drainQueue, { name }, corvo("drain", name, ...flag("no-wait", true)));
+  call(method.drainQueue, { name }, corvo("queue", "drain", name, ...flag("no-wait", true)));
 export const clear = (name: string, includeWorkflows = false, keepDelayed = false) =>
   call(
     method.clearQueue,
     { name, includeWorkflows, keepDelayed },
     corvo(
+      "queue",
       "clear",
       name,
       ...flag("include-workflows", includeWorkflows),
@@ -32,30 +33,30 @@ export const clear = (name: string, includeWorkflows = false, keepDelayed = fals
     ),
   );
 export const destroy = (name: string) =>
-  call(method.destroyQueue, { name }, corvo("destroy", name, ...flag("confirm", true)));
+  call(method.destroyQueue, { name }, corvo("queue", "delete", name, ...flag("confirm", true)));
 
 /** Returns the call that sets a queue's concurrency limit. A limit of 0 removes it. */
 export const setConcurrency = (name: string, max: number) =>
-  call(method.setConcurrency, { name, max }, corvo("concurrency", name, max || "none"));
+  call(method.setConcurrency, { name, max }, corvo("queue", "set-concurrency", name, max || "none"));
 export const setDepth = (name: string, max: number) =>
-  call(method.setDepthLimit, { name, max }, corvo("depth", name, max || "none"));
+  call(method.setDepthLimit, { name, max }, corvo("queue", "set-depth", name, max || "none"));
 export const setThrottle = (name: string, rate: number, windowMs: number) =>
   rate === 0
-    ? call(method.removeThrottle, { name }, corvo("throttle", name, "none"))
-    : call(method.setThrottle, { name, rate, windowMs }, corvo("throttle", name, rate, `${windowMs}ms`));
+    ? call(method.removeThrottle, { name }, corvo("queue", "set-throttle", name, "none"))
+    : call(method.setThrottle, { name, rate, windowMs }, corvo("queue", "set-throttle", name, rate, `${windowMs}ms`));
 
 const scheduling = SchedulingService.method;
 
 export const setGroupDepth = (name: string, max: number): Call =>
-  call(scheduling.setGroupDepthLimit, { name, max }, corvo("group-depth", name, max || "none"));
+  call(scheduling.setGroupDepthLimit, { name, max }, corvo("group", "set-depth", name, max || "none"));
 export const setAgeing = (name: string, seconds: number): Call =>
   call(
     scheduling.setAgeing,
     { name, ageingMs: BigInt(Math.round(seconds * 1000) || 0) },
-    corvo("ageing", name, seconds ? `${seconds}s` : "none"),
+    corvo("queue", "set-ageing", name, seconds ? `${seconds}s` : "none"),
   );
 export const setWeight = (name: string, group: string, weight: number): Call =>
-  call(scheduling.setGroupWeight, { name, group, weight }, corvo("weight", name, group, weight));
+  call(scheduling.setGroupWeight, { name, group, weight }, corvo("group", "set-weight", name, group, weight));
 
 const storage = StorageService.method;
 
@@ -72,4 +73,4 @@ export function setRetention(name: string, change: RetentionChange): Call {
 export const removeRetention = (name: string): Call =>
   call(storage.removeRetention, { name }, corvo("retention", "reset", name));
 export const setTextIndex = (name: string, enabled: boolean): Call =>
-  call(storage.setTextIndex, { name, enabled }, corvo("text-index", name, enabled ? "on" : "off"));
+  call(storage.setTextIndex, { name, enabled }, corvo("queue", "set-text-index", name, enabled ? "on" : "off"));

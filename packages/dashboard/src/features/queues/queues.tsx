@@ -38,7 +38,7 @@ export default function QueuesPage() {
     <>
       <PageHead
         title="Queues"
-        call={call(QueueService.method.listQueues, {}, corvo("queues"))}
+        call={call(QueueService.method.listQueues, {}, corvo("queue", "list"))}
         count={rows && String(rows.length)}
         summary={rows && <QueuesSummary rows={rows} />}
       >

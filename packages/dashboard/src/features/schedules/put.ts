@@ -40,7 +40,7 @@ export function putCall({ name, cron, timezone, queue, payload, overlap }: Sched
   const plain = create(EnqueueRequestSchema, { queue, payloadJson: payload });
   const job = { ...(before?.job ?? plain), queue, payloadJson: payload };
   const command = corvo(
-    ...["schedule", before ? "edit" : "create", name || "NAME", cron || "WHEN", queue || "QUEUE", payload],
+    ...["schedule", "set", name || "NAME", cron || "WHEN", queue || "QUEUE", payload],
     ...[...flag("timezone", timezone), ...flag("overlap", OverlapPolicy[overlap].toLowerCase())],
     ...flag("catch-up", catchUp === undefined ? "" : CatchUpPolicy[catchUp].toLowerCase()),
     ...[...flag("jitter", jitter), ...flag("description", description)],

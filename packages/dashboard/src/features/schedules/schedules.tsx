@@ -41,7 +41,7 @@ export default function SchedulesPage() {
     <>
       <PageHead
         title="Schedules"
-        call={call(method.listSchedules, {}, corvo("schedules"))}
+        call={call(method.listSchedules, {}, corvo("schedule", "list"))}
         count={all && `${exact(all.length)}${hasNextPage ? "+" : ""}`}
         summary={
           hasNextPage
@@ -64,7 +64,7 @@ export default function SchedulesPage() {
       <Loaded query={{ data: all, error, refetch }}>
         {(rows) =>
           rows.length === 0 && !hasNextPage ? (
-            <Empty title="No schedules yet" command={`corvo schedule create nightly '30 2 * * *' reports.generate`}>
+            <Empty title="No schedules yet" command={`corvo schedule set nightly '30 2 * * *' reports.generate`}>
               A schedule enqueues a job at recurring times, like cron.
             </Empty>
           ) : (

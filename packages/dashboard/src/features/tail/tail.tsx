@@ -34,7 +34,7 @@ export default function TailPage() {
     <>
       <PageHead
         title="Live tail"
-        call={call(EventService.method.listEvents, {}, corvo("tail"))}
+        call={call(EventService.method.listEvents, {}, corvo("event", "tail"))}
         summary={
           <>
             <b>

@@ -36,7 +36,7 @@ export default function WorkersPage() {
     <>
       <PageHead
         title="Workers"
-        call={call(listWorkers, {}, corvo("workers"))}
+        call={call(listWorkers, {}, corvo("worker", "list"))}
         count={all && String(all.length)}
         summary={
           all && (

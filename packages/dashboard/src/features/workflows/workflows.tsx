@@ -75,7 +75,7 @@ export default function WorkflowsPage() {
     <>
       <PageHead
         title="Workflows"
-        call={call(listWaitingSteps, { queue }, corvo("workflows", ...flag("queue", queue)))}
+        call={call(listWaitingSteps, { queue }, corvo("job", "waiting-steps", ...flag("queue", queue)))}
         summary={found.data?.steps.length ? <Summary {...found.data} queue={queue} /> : undefined}
       >
         {queue !== "" && <Button onClick={() => setQueue("")}>Show all queues</Button>}

@@ -138,7 +138,7 @@ function explainLimits({ s, row: explained, queue, name, nowMs }: ExplainSubject
       current: queue.active,
       jobIds,
       workers: [...workers],
-      remedy: commandFor("concurrency", name, concurrencyMax * 2),
+      remedy: commandFor("set-concurrency", name, concurrencyMax * 2),
     });
   }
   if (throttle === undefined || throttle.room(nowMs) > 0) return;

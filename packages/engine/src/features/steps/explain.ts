@@ -98,7 +98,7 @@ function explainWait(run: Run, wait: Step): Reason {
   const detail = options.join(" or ");
   const message = `The job is waiting in step ${quoted(name)} for ${detail}. The step times out at ${formatTime(untilMs)}.`;
   const jobIds = childIds(steps.map((step) => findStep(run, step)!));
-  const remedy = question === "" ? withName(`corvo signal ${id}`, signals.at(0)) : approveCommand(id, holdId);
+  const remedy = question === "" ? withName(`corvo job signal ${id}`, signals.at(0)) : approveCommand(id, holdId);
   return { code, message, name, detail, untilMs, jobIds, remedy };
 }
 

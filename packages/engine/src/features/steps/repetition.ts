@@ -27,7 +27,7 @@ const replacesChild: NewHold = {
 /** Such a hold prevents harm, so its remedy is to look at the job's steps and not to approve it. */
 export function explainRepetition({ id }: ExplainSubject, hold: Hold): Reason {
   const message = `The job is held, because ${hold.reason}. Run \`${approveCommand(id, hold.id)}\` only if none of the steps that the job has kept was undone, and the other steps may happen again. Otherwise reject the job.`;
-  return { code: ReasonCode.held, message, remedy: `corvo steps ${id}` };
+  return { code: ReasonCode.held, message, remedy: `corvo job steps ${id}` };
 }
 
 /** Returns the hold, if any, for a job that a reviewer has revised. `removed` has the records that the job has lost. */

@@ -117,7 +117,7 @@ function lastHandledVersion(steps: Uint8Array[]): number {
 }
 
 export function noSuchStep(id: string, fromStep: string): Refusal {
-  const message = `Job "${id}" has no step named ${quoted(fromStep)}. Run \`corvo steps ${id}\` to list its steps.`;
+  const message = `Job "${id}" has no step named ${quoted(fromStep)}. Run \`corvo job steps ${id}\` to list its steps.`;
   return refuse("NOT_FOUND", message, { field: "from_step" });
 }
 

@@ -548,7 +548,7 @@ export const CommandSchema: GenMessage<Command> = /*@__PURE__*/
  */
 export type CliCommand = Message<"corvo.options.v1.CliCommand"> & {
   /**
-   * The command's one or two words, followed by its positional arguments: `<required>`, `[optional]` or `<several...>`.
+   * The command's noun and verb, followed by its positional arguments: `<required>`, `[optional]` or `<several...>`.
    * An argument sets the field of the same name, and `<queue=name>` is shown as `<queue>` but sets the field `name`.
    * An argument called `job` sets `job_id` and accepts prefixes, `@last` and `-`. With `<job...>`, the method is called
    * once for each job. An argument called `queue` is checked for typos before anything changes.
