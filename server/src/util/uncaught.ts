@@ -2,13 +2,14 @@
 import type { Log } from "./log.js";
 
 /**
- * Codes of errors that only occur in operations on a connection: Node's HTTP and streams, the HTTP parser, the network.
- * Storage, consensus and engine do not use them.
+ * Matches the error codes that only connections produce: those of Node's HTTP and stream modules, the HTTP parser and
+ * the network. Storage, Raft and the engine do not use them.
  */
-const ofConnections = /^(ERR_HTTP|ERR_STREAM_|ERR_SOCKET_|HPE_|ECONNRESET$|ECONNABORTED$|EPIPE$|ETIMEDOUT$|ENOTCONN$)/;
+const connectionErrorCodes =
+  /^(ERR_HTTP|ERR_STREAM_|ERR_SOCKET_|HPE_|ECONNRESET$|ECONNABORTED$|EPIPE$|ETIMEDOUT$|ENOTCONN$)/;
 
 export function isConnectionError(cause: unknown): boolean {
-  return ofConnections.test(String((cause as { code?: unknown } | undefined)?.code));
+  return connectionErrorCodes.test(String((cause as { code?: unknown } | undefined)?.code));
 }
 
 /** The rejection of a promise that was passed to `detach`. */
@@ -28,8 +29,8 @@ export function detach(task: string, work: Promise<unknown> | undefined): void {
 }
 
 /**
- * Handles exceptions outside the guards of connections, for example from callbacks of Node itself. Those of a
- * connection or a detached task are reported, and the process continues. After any other one, it exits.
+ * Installs the handler for uncaught exceptions, such as those from Node's own callbacks. An error from a connection or
+ * a detached task is reported, and the process continues. Any other error ends the process.
  */
 export function onUncaught(log: Log, connectionFailed: (cause: unknown) => void): void {
   process.on("uncaughtException", (cause) => {

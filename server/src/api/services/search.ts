@@ -47,7 +47,7 @@ export const searchService = (deps: ServiceDeps) =>
       const call = callOf(context);
       const { sort, order, limit, cursor, allowPartial } = request;
       const filter = filterOf(call, request);
-      const page = await ask(deps, call, Number(request.minIndex), (view, timeMs, by) =>
+      const page = await querySearchIndex(deps, call, Number(request.minIndex), (view, timeMs, by) =>
         view.page(
           { filter: { ...filter, ...within(deps, call) }, sort, order, limit, cursor, allowPartial },
           timeMs,
@@ -64,7 +64,7 @@ export const searchService = (deps: ServiceDeps) =>
     async searchFulltext({ q, limit, minIndex }, context) {
       const call = callOf(context);
       const wanted = /^\d{1,3}$/.test(limit) ? Number(limit) : 0;
-      const found = await ask(deps, call, Number(minIndex), (view, timeMs, by) =>
+      const found = await querySearchIndex(deps, call, Number(minIndex), (view, timeMs, by) =>
         view.fulltext(q, pageSize(wanted, 50, 500), within(deps, call).onlyQueues, timeMs, by),
       );
       const response = fromBinary(SearchFulltextResponseSchema, found);
@@ -111,7 +111,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
     prefix: name === "queue" ? (who?.prefix ?? "") + request.prefix : request.prefix,
   }));
   const limit = pageSize(request.limit, 10, 100);
-  const counted = await ask(deps, call, Number(request.minIndex), (view, timeMs, asker) =>
+  const counted = await querySearchIndex(deps, call, Number(request.minIndex), (view, timeMs, asker) =>
     view.count({ filter: { ...filter, ...within(deps, call) }, by, limit }, Math.min(countMsMax, timeMs), asker),
   );
   checkQueueIsNoPattern(deps, call, filter, "filter.queue");
@@ -120,7 +120,7 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
   return response;
 }
 
-/** Adds when leases expire. The search index omits them because heartbeats keep changing them. */
+/** Adds the lease expiry to each active job. The search index omits it, because heartbeats keep changing it. */
 function withLive(engine: Engine, page: SearchJobsResponse): SearchJobsResponse {
   for (const job of page.jobs) {
     const id = job.state === JobState.ACTIVE ? parseJobId(job.id) : undefined;
@@ -150,7 +150,7 @@ async function explainAll(deps: ServiceDeps, call: Call, jobs: readonly JobSumma
 /**
  * Waits until the search index has reached `minIndex`, and then runs a query. Throws an RpcError if either step fails.
  */
-export async function ask(
+export async function querySearchIndex(
   deps: ServiceDeps,
   call: Call,
   minIndex: number,
@@ -160,7 +160,8 @@ export async function ask(
   const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - deps.clock.monotonicMs();
   setLogIndex(call, view.index);
   const found = await queryView(deps, call, (by) => run(view, Math.max(1, Math.min(searchMsMax, leftMs)), by));
-  await deps.readTurns.next(call); // the answer is large
+  // The result can be large, so the caller waits for another turn before it processes it.
+  await deps.readTurns.next(call);
   return found;
 }
 

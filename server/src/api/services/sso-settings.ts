@@ -1,3 +1,5 @@
+// Reads and changes the single sign-on settings that are stored in the log, and checks who may change which of them.
+
 import { isDeepStrictEqual } from "node:util";
 import { create, fromBinary } from "@bufbuild/protobuf";
 import * as pb from "@corvo/gen/corvo/v1/auth_pb.js";
@@ -57,6 +59,7 @@ export const ssoMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => ({
   },
 });
 
+/** The settings that decide who a user is, as opposed to which roles the user gets. */
 const identifying = ["provider", "oidcIssuerUrl", "oidcClientId", "oidcGroupClaim", "samlEnabled"] as const;
 
 /** Reports whether a request changes the effective settings. The formatting of its JSON does not matter. */
@@ -87,8 +90,8 @@ function assertMayChange(
   }
   const [now, next] = [guard.sso.settings.groupRoles, withStored(options.sso, request).groupRoles];
   const added = grantsOnlyIn(next, now);
-  guard.granting.roles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
-  for (const grant of added) guard.granting.people(who, grant);
+  guard.granting.assertMayGrantRoles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
+  for (const grant of added) guard.granting.assertMayGrantToUsers(who, grant);
   if (who.overAll) return;
   // Users lose the default role when a group gives them a role, and would then add their jobs in the caller's
   // namespace.
@@ -106,8 +109,8 @@ function assertMayChange(
   // Users who lose their last role from a group get the default role.
   const losesAll = (group: string): boolean => rolesOf(now, group).size > 0 && rolesOf(next, group).size === 0;
   if (defaultRole === "" || defaultRole === "readonly" || !Object.keys(now).some(losesAll)) return;
-  guard.granting.roles(who, [usual.role]);
-  guard.granting.people(who, defaultRole);
+  guard.granting.assertMayGrantRoles(who, [usual.role]);
+  guard.granting.assertMayGrantToUsers(who, defaultRole);
 }
 
 type GroupRoles = SsoSettings["groupRoles"];
