@@ -8,9 +8,9 @@ import { root } from "./pages.js";
 const taught = new Set(["help", ...leaves(commands).map(taughtName)]);
 const nouns = new Set(commands.filter(isGroup).map(({ name }) => name));
 
-/** Texts that look like a command, but are labels of cryptographic keys or the arguments of other programs. */
+/** Texts that look like a command, but are prose, internal labels or the arguments of other programs. */
 const notCommands =
-  /from corvo import|corvo (derived|signing|peer|session|node) |(install|upgrade) corvo|python -m corvo|corvo(?= corvo )/g;
+  /from corvo import|corvo (derived|signing|peer|session|node|executable|is)\b|(install|upgrade) corvo|python -m corvo|corvo(?= corvo )/g;
 
 /** Returns the commands in a text that are not taught, such as `corvo queues`. */
 function untaught(text: string): string[] {
