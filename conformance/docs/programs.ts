@@ -27,7 +27,18 @@ export function pythonProgram({ code }: Block): string {
   return `${imports}async def main():\n    async with corvo.connect() as client:\n${body}\nasyncio.run(main())\n`;
 }
 
-const goSnippetImports = ["context", "encoding/json", "errors", "fmt", "log", "net/http", "os", "strings", "time"];
+const goSnippetImports = [
+  "context",
+  "encoding/json",
+  "errors",
+  "fmt",
+  "log",
+  "net/http",
+  "os",
+  "strings",
+  "time",
+  "corvo.dev/corvo/admin",
+];
 
 export function goProgram({ code, mode }: Block): string {
   if (mode === "file" || /^package /m.test(code)) return code;

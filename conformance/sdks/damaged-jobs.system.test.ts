@@ -49,7 +49,7 @@ except corvo.CorvoError as error: print(error)
   const go = snippet(`
 jobs, err := client.Jobs(ctx, "${lost}", "${kept}")
 fmt.Println(err, jobs[0].ID)
-for job, err := range client.Search.Jobs(ctx, corvo.JobFilter{PayloadContains: corvo.Ptr("order")}) { fmt.Println(job.ID, err) }
+for job, err := range admin.New(client).Search.Jobs(ctx, admin.JobFilter{PayloadContains: corvo.Ptr("order")}) { fmt.Println(job.ID, err) }
 `);
   writeGoModule(here);
   writeFile(join(here, "main.go"), goProgram(go));

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 func TestABackupIsComplete(t *testing.T) {
@@ -13,13 +14,13 @@ func TestABackupIsComplete(t *testing.T) {
 	_, err := client.Enqueue(within(t), corvo.To(queue, nil))
 	must(t, err)
 	var archive bytes.Buffer
-	must(t, client.Backup(within(t), &archive))
+	must(t, admin.New(client).Backup(within(t), &archive))
 	look := client.ValidateOnly()
-	restored, err := look.Restore(within(t), bytes.NewReader(archive.Bytes()), "")
+	restored, err := admin.New(look).Restore(within(t), bytes.NewReader(archive.Bytes()), "")
 	if err != nil || restored.LiveJobs < 1 || restored.ContentDigest == "" || restored.ClusterID == "" {
 		t.Fatalf("%+v %v", restored, err)
 	}
-	if _, err := look.Restore(within(t), bytes.NewReader(archive.Bytes()[:archive.Len()/2]), ""); !errors.Is(err, corvo.Reason("BACKUP_DAMAGED")) {
+	if _, err := admin.New(look).Restore(within(t), bytes.NewReader(archive.Bytes()[:archive.Len()/2]), ""); !errors.Is(err, corvo.Reason("BACKUP_DAMAGED")) {
 		t.Error("half of an archive:", err)
 	}
 }

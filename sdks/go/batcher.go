@@ -6,6 +6,8 @@ package corvo
 import (
 	"context"
 	"sync"
+
+	"corvo.dev/corvo/internal/convert"
 )
 
 const (
@@ -74,7 +76,7 @@ func (b *batcher[Item, Result]) take() []*batchedCall[Item, Result] {
 
 // deliver sends one request. If one of its items may have caused a rejection, it is halved until only that item fails.
 func (b *batcher[Item, Result]) deliver(calls []*batchedCall[Item, Result]) {
-	results, err := b.send(mapList(calls, func(call *batchedCall[Item, Result]) Item { return call.item }))
+	results, err := b.send(convert.MapList(calls, func(call *batchedCall[Item, Result]) Item { return call.item }))
 	if err != nil && len(calls) > 1 && !err.OutcomeUnknown() {
 		b.deliver(calls[:len(calls)/2])
 		b.deliver(calls[len(calls)/2:])

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 func TestABadItemFailsNoOtherItemOfItsRequest(t *testing.T) {
@@ -38,7 +39,7 @@ func TestTheStepCacheEvictsTheLeastRecentlyUsedJob(t *testing.T) {
 		records.put(&corvov1.StepRecord{Name: "step", ResultJson: result})
 		cache.put(records)
 	}
-	if got := mapList([]string{"a", "b", "c", "a"}, func(id string) int { return len(cache.take(id).byName) }); !slices.Equal(got, []int{1, 0, 1, 0}) {
+	if got := convert.MapList([]string{"a", "b", "c", "a"}, func(id string) int { return len(cache.take(id).byName) }); !slices.Equal(got, []int{1, 0, 1, 0}) {
 		t.Fatal(got)
 	}
 }

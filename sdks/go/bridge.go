@@ -12,6 +12,8 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/convert"
+	"google.golang.org/protobuf/proto"
 )
 
 func init() {
@@ -23,7 +25,7 @@ func init() {
 		return payload
 	}
 	bridge.Request = func(job any) (*corvov1.EnqueueRequest, error) { return job.(NewJob).request() }
-	bridge.Flow = func(flow *corvov1.Flow) any { return decodeIfSet(flow, decodeFlow) }
+	bridge.Flow = func(flow *corvov1.Flow) any { return convert.DecodeIfSet(flow, decodeFlow) }
 	bridge.OpenStream = func(ctx context.Context, client any, url string) *bridge.Stream {
 		c := client.(*Client)
 		t := c.servers.pick()
@@ -33,6 +35,19 @@ func init() {
 		t.kind = requestStream
 		return c.rpc.worker.StreamLifecycle(onto(ctx, t))
 	}
+	bridge.Connect = func(client any) bridge.Connection {
+		c := client.(*Client)
+		return bridge.Connection{
+			HTTPClient: c.connector, URL: anyServer, SendLimit: sendLimit, ValidateOnly: c.reads.validateOnly, Lasting: c.lasting,
+			Send: func(ctx context.Context, request proto.Message, options any, try bridge.Try) (any, error) {
+				return c.send(ctx, request, options.([]CallOption), try)
+			},
+		}
+	}
+	bridge.Invalid = func(field, problem string) error { return invalid(field, problem) }
+	bridge.ToError = func(ctx context.Context, err error) error { return toError(ctx, err) }
+	bridge.CheckPriority = func(priority string) error { return Priority(priority).check() }
+	bridge.CheckedQueue, bridge.JSONText, bridge.DamagedError = checkedQueue, jsonText, damagedError
 	bridge.Run = func(ctx context.Context, worker any, job *corvov1.FetchBatchJob) bridge.Attempt {
 		return worker.(*Worker).try(ctx, job)
 	}

@@ -11,6 +11,8 @@ import (
 
 	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/convert"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -20,8 +22,14 @@ import (
 //
 // The client retries failed requests, and a request ID ensures that each change takes effect only once. When a call
 // finally fails, it returns an [*Error].
+//
+// The calls that manage queues, limits, budgets, access and the cluster, and that search jobs, are in
+// [corvo.dev/corvo/admin].
 type Client struct {
-	CallGroups
+	// Batches creates and seals batches, which enqueue a callback when all their jobs have finished.
+	Batches *Batches
+	// Schedules manages the schedules that enqueue jobs at regular times.
+	Schedules *Schedules
 
 	o         *clientOptions
 	rpc       *services
@@ -77,16 +85,17 @@ func Connect(options ...ClientOption) (*Client, error) {
 		servers.probe = c.probeLeader
 	}
 	c.waiters, c.enqueuer = newJobWaiters(c), &enqueuer{client: c}
-	c.CallGroups = newCallGroups(c)
+	c.addGroups()
 	return c, nil
 }
 
 // anyServer is the address of all requests until the connector replaces it with that of the chosen server.
 const anyServer = "http://corvo"
 
+var sendLimit = connect.WithSendMaxBytes(messageBytesMax)
+
 func newServices(client connect.HTTPClient) *services {
-	limit := connect.WithSendMaxBytes(messageBytesMax)
-	return &services{connect.NewClient[frame, frameResponse](client, framesURL, limit), newStubs(client, anyServer, limit)}
+	return &services{connect.NewClient[frame, frameResponse](client, framesURL, sendLimit), newStubs(client, anyServer, sendLimit)}
 }
 
 // Close closes the client's connections. Running and later calls fail with [Cancelled]. Stop your workers first.
@@ -95,8 +104,8 @@ func (c *Client) Close() {
 }
 
 // ValidateOnly returns a client for dry runs. Its calls return the same errors as real ones, but they change nothing
-// and return empty results. Only bulk actions, ClearQueue and calls with a pattern count what they would change.
-// Reads work as usual. Do not use it for a worker.
+// and return empty results. Reads work as usual. Do not use it for a worker. You can pass it to admin.New, where bulk
+// actions, ClearQueue and calls with a pattern count what they would change.
 func (c *Client) ValidateOnly() *Client {
 	return c.with(readMode{minIndex: c.reads.minIndex, validateOnly: true})
 }
@@ -112,7 +121,7 @@ func (c *Client) AtLeast(logIndex uint64) *Client {
 func (c *Client) with(mode readMode) *Client {
 	other := *c
 	other.reads = mode
-	other.CallGroups = newCallGroups(&other)
+	other.addGroups()
 	return &other
 }
 
@@ -123,28 +132,59 @@ type method[Request, Response any] func(context.Context, *connect.Request[Reques
 func call[Request, Response any](
 	ctx context.Context, c *Client, m method[Request, Response], request *Request, options ...CallOption,
 ) (*Response, error) {
-	if err := c.prepare(any(request).(proto.Message), options); err != nil {
+	response, err := c.send(ctx, any(request).(proto.Message), options, func(ctx context.Context) (connect.AnyResponse, error) {
+		return m(ctx, connect.NewRequest(request))
+	})
+	typed, _ := response.(*Response) // The response is nil after an error.
+	return typed, err
+}
+
+// checkedCall sends a request unless one of the call's arguments is invalid.
+func checkedCall[Request, Response any](
+	ctx context.Context, c *Client, check *convert.Check, m method[Request, Response], request *Request, options ...CallOption,
+) (*Response, error) {
+	if check.Err != nil {
+		return nil, check.Err
+	}
+	return call(ctx, c, m, request, options...)
+}
+
+// send is [call] without type parameters, so that package admin can use it too. It returns the response's message.
+func (c *Client) send(ctx context.Context, request proto.Message, options []CallOption, try bridge.Try) (any, error) {
+	if err := c.prepare(request, options); err != nil {
 		return nil, err
 	}
-	var answer *Response
+	var answer any
 	err := c.repeat(ctx, func(ctx context.Context) error {
 		t := ctx.Value(targetKey{}).(target)
-		if _, waitsForJob := any(request).(*corvov1.FetchBatchRequest); !waitsForJob {
+		if _, waitsForJob := request.(*corvov1.FetchBatchRequest); !waitsForJob {
 			t.watch.sent()
 			defer func() { t.watch.ended(ctx.Err() == context.DeadlineExceeded) }()
 		}
-		got, err := m(ctx, connect.NewRequest(request))
+		got, err := try(ctx)
 		if err != nil {
 			return err
 		}
-		if lacksJobs(request, got.Msg) {
+		if lacksJobs(request, got.Any()) {
 			return connect.NewError(connect.CodeUnavailable, errors.New("the server's response is empty; a proxy may have cut it off"))
 		}
 		c.servers.followInBackground(c.life, t, got.Header().Get(leaderHeader))
-		answer = got.Msg
+		answer = got.Any()
 		return nil
 	})
 	return answer, err
+}
+
+// lasting is the context of a call that is not repeated and has no time limit of its own. It ends with the client.
+func (c *Client) lasting(ctx context.Context) (context.Context, context.CancelFunc) {
+	t := c.servers.pick()
+	t.kind = requestWait
+	ctx, cancel := context.WithCancelCause(onto(ctx, t))
+	stop := context.AfterFunc(c.life, func() { cancel(context.Cause(c.life)) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
 }
 
 // prepare sets the fields that all requests of a kind have in common.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 func TestConnectRefusesOptions(t *testing.T) {
@@ -56,7 +57,7 @@ func TestAListWithWrongRawJSONAddsNothing(t *testing.T) {
 			t.Errorf("%q: %#v", text, err)
 		}
 	}
-	for job, err := range client.Search.Jobs(within(t), corvo.JobFilter{Queue: corvo.Ptr(queue)}) {
+	for job, err := range admin.New(client).Search.Jobs(within(t), admin.JobFilter{Queue: corvo.Ptr(queue)}) {
 		t.Error(job, err)
 	}
 }
@@ -109,7 +110,7 @@ func TestALongListTakesSeveralRequests(t *testing.T) {
 	if !errors.As(err, &refused) || refused.Reason != corvo.PayloadTooLarge || refused.Field != "jobs[100].payload_json" {
 		t.Fatal(err)
 	}
-	must(t, client.DestroyQueue(within(t), queue))
+	must(t, admin.New(client).DestroyQueue(within(t), queue))
 }
 
 func TestJobsWithoutAWorker(t *testing.T) {
@@ -163,7 +164,7 @@ func TestBatchChainAndChildren(t *testing.T) {
 		_, err := client.Finished(ctx, job.ID)
 		must(t, err)
 	}
-	batch, err := client.Batches.Get(ctx, id)
+	batch, err := admin.New(client).Batches.Get(ctx, id)
 	if err != nil || batch.Succeeded != 2 || batch.CallbackJobID == "" {
 		t.Fatal(batch, err)
 	}
@@ -175,7 +176,7 @@ func TestBatchChainAndChildren(t *testing.T) {
 	job, err := client.Finished(ctx, first.ID)
 	must(t, err)
 	// The end of a step and the start of the next one are one change.
-	chain, err := client.Batches.Chain(ctx, job.ChainID)
+	chain, err := admin.New(client).Batches.Chain(ctx, job.ChainID)
 	must(t, err)
 	second, err := client.Finished(ctx, chain.Steps[1].JobID)
 	must(t, err)
@@ -187,7 +188,7 @@ func TestBatchChainAndChildren(t *testing.T) {
 	if payload.N != 2 || payload.PreviousResult != "one" {
 		t.Fatalf("%s", second.Payload)
 	}
-	if chain, err = client.Batches.Chain(ctx, job.ChainID); err != nil || chain.State != "completed" || chain.OnExit.JobID == "" {
+	if chain, err = admin.New(client).Batches.Chain(ctx, job.ChainID); err != nil || chain.State != "completed" || chain.OnExit.JobID == "" {
 		t.Fatal(chain, err)
 	}
 }
@@ -222,7 +223,7 @@ func TestAgentLoopAndApproval(t *testing.T) {
 	if err != nil || job.State != corvo.StateCompleted || job.CostUSD != 0.5 {
 		t.Fatalf("%+v %v", job, err)
 	}
-	iterations, err := client.Agents.Iterations(ctx, added.ID)
+	iterations, err := admin.New(client).Agents.Iterations(ctx, added.ID)
 	if err != nil || len(iterations) != 3 || iterations[1].HoldReason != "may I?" {
 		t.Fatalf("%+v %v", iterations, err)
 	}
@@ -237,9 +238,9 @@ func TestSearchBulkAndExplain(t *testing.T) {
 	}
 	added, err := client.EnqueueMany(ctx, jobs...)
 	must(t, err)
-	filter := corvo.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{corvo.StatePending}}
+	filter := admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{corvo.StatePending}}
 	seen := 0
-	for job, err := range caughtUp(t, client).Search.Jobs(ctx, filter) {
+	for job, err := range admin.New(caughtUp(t, client)).Search.Jobs(ctx, filter) {
 		must(t, err)
 		if job.Queue != queue {
 			t.Fatal(job)
@@ -249,16 +250,16 @@ func TestSearchBulkAndExplain(t *testing.T) {
 	if seen != 250 {
 		t.Fatal(seen)
 	}
-	must(t, client.PauseQueue(ctx, queue))
-	why, err := client.Explain(ctx, added[1].ID)
+	must(t, admin.New(client).PauseQueue(ctx, queue))
+	why, err := admin.New(client).Explain(ctx, added[1].ID)
 	if err != nil || why.Place != 2 || why.Reasons[0].Code != "queue_paused" {
 		t.Fatalf("%+v %v", why, err)
 	}
-	preview, err := client.Search.Preview(ctx, corvo.BulkCancel, filter)
+	preview, err := admin.New(client).Search.Preview(ctx, admin.BulkCancel, filter)
 	if err != nil || preview.Eligible != 250 {
 		t.Fatal(preview, err)
 	}
-	done, err := client.Search.Bulk(ctx, corvo.BulkCancel, corvo.BulkTarget{Token: preview.Token})
+	done, err := admin.New(client).Search.Bulk(ctx, admin.BulkCancel, admin.BulkTarget{Token: preview.Token})
 	if err != nil || done.Affected != 250 {
 		t.Fatal(done, err)
 	}
@@ -280,31 +281,31 @@ func TestSchedulesBudgetsWebhooksPolicies(t *testing.T) {
 	must(t, client.Schedules.Delete(ctx, queue))
 
 	limit := 5.0
-	must(t, client.Budgets.Set(ctx, corvo.QueueBudget(queue), corvo.Budget{DailyUSD: &limit}))
-	budgets, err := client.Budgets.List(ctx)
+	must(t, admin.New(client).Budgets.Set(ctx, admin.QueueBudget(queue), admin.Budget{DailyUSD: &limit}))
+	budgets, err := admin.New(client).Budgets.List(ctx)
 	if err != nil || len(budgets) != 1 || budgets[0].Scope != "queue" || budgets[0].Target != queue || *budgets[0].DailyUSD != 5 {
 		t.Fatalf("%+v %v", budgets, err)
 	}
-	must(t, client.Budgets.Delete(ctx, budgets[0].BudgetScope()))
-	if budgets, err := client.Budgets.List(ctx); err != nil || len(budgets) > 0 {
+	must(t, admin.New(client).Budgets.Delete(ctx, budgets[0].BudgetScope()))
+	if budgets, err := admin.New(client).Budgets.List(ctx); err != nil || len(budgets) > 0 {
 		t.Fatal(budgets, err)
 	}
-	must(t, client.Budgets.Delete(ctx, corvo.QueueBudget(queue)))
+	must(t, admin.New(client).Budgets.Delete(ctx, admin.QueueBudget(queue)))
 
-	hook, err := client.Webhooks.Set(ctx, "https://example.com/hook", corvo.WebhookOptions{GenerateSecret: true, Disabled: true})
+	hook, err := admin.New(client).Webhooks.Set(ctx, "https://example.com/hook", admin.WebhookOptions{GenerateSecret: true, Disabled: true})
 	if err != nil || hook.Secret == "" {
 		t.Fatal(hook, err)
 	}
-	if hooks, err := client.Webhooks.List(ctx); err != nil || len(hooks) != 1 || !hooks[0].Disabled {
+	if hooks, err := admin.New(client).Webhooks.List(ctx); err != nil || len(hooks) != 1 || !hooks[0].Disabled {
 		t.Fatal(hooks, err)
 	}
-	must(t, client.Webhooks.Delete(ctx, hook.ID))
+	must(t, admin.New(client).Webhooks.Delete(ctx, hook.ID))
 
-	policy, err := client.Agents.AddPolicy(ctx, "careful", corvo.PolicyOptions{Queue: queue, Tags: map[string]string{"a": "b"}})
+	policy, err := admin.New(client).Agents.AddPolicy(ctx, "careful", admin.PolicyOptions{Queue: queue, Tags: map[string]string{"a": "b"}})
 	if err != nil || policy.ID == "" || policy.Disabled || len(policy.Tags) != 1 || policy.Tags["a"] != "b" {
 		t.Fatal(policy, err)
 	}
-	must(t, client.Agents.DeletePolicy(ctx, policy.ID))
+	must(t, admin.New(client).Agents.DeletePolicy(ctx, policy.ID))
 
 	if status, err := client.Cancel(ctx, addJob(t, client, queue)); err != nil || status != corvo.StatusCancelled {
 		t.Fatal(status, err)
@@ -321,7 +322,7 @@ func TestValidateOnlyChangesNothing(t *testing.T) {
 	if _, err := dry.Enqueue(within(t), corvo.To(queue, 1), corvo.WithBatchID("batch_00000000000000000000000000")); err == nil {
 		t.Error("an unknown batch is accepted")
 	}
-	queues, err := dry.Queues(within(t))
+	queues, err := admin.New(dry).Queues(within(t))
 	must(t, err)
 	for _, q := range queues {
 		if q.Name == queue {

@@ -48,7 +48,7 @@ type Commit struct {
 	Keep bool
 	// Result is the job's result, at most 256 KiB as JSON. You cannot combine it with Keep.
 	Result any
-	// ExitChain skips the remaining steps of the job's chain. You cannot combine it with Keep.
+	// ExitChain skips the remaining jobs of the chain. You cannot combine it with Keep.
 	ExitChain bool
 	// AgentStatus finishes an iteration of an agent job, like AckOptions.AgentStatus. You cannot combine it with Keep.
 	AgentStatus string

@@ -5,7 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"maps"
-	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -129,22 +129,11 @@ func isHidden(field protoreflect.FieldDescriptor) bool {
 // plainName makes the Go and protobuf spellings of a name equal.
 func plainName(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 
-// fieldsThatAreSet returns the plain names of the messages that the package creates, and of the fields that it sets in
-// them. An assignment counts for each message that its function names.
+// fieldsThatAreSet returns the plain names of the messages that the packages corvo and admin create, and of the fields
+// that they set in them. An assignment counts for each message that its function names.
 func fieldsThatAreSet(t *testing.T) map[string]bool {
-	files, err := os.ReadDir(".")
-	if err != nil {
-		t.Fatal(err)
-	}
 	set := make(map[string]bool)
-	for _, entry := range files {
-		if !strings.HasSuffix(entry.Name(), ".go") || strings.HasSuffix(entry.Name(), "_test.go") {
-			continue
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), entry.Name(), nil, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
+	for _, file := range slices.Concat(sourceFiles(t, "."), sourceFiles(t, "admin")) {
 		for _, declaration := range file.Decls {
 			var messages, assigned []string
 			ast.Inspect(declaration, func(node ast.Node) bool {
@@ -178,6 +167,25 @@ func fieldsThatAreSet(t *testing.T) map[string]bool {
 		}
 	}
 	return set
+}
+
+// sourceFiles parses the files of the package in a folder, without its tests.
+func sourceFiles(t *testing.T, folder string) (files []*ast.File) {
+	paths, err := filepath.Glob(filepath.Join(folder, "*.go"))
+	if err != nil || len(paths) == 0 {
+		t.Fatalf("found no Go files in %s: %v", folder, err)
+	}
+	for _, path := range paths {
+		if strings.HasSuffix(path, "_test.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, file)
+	}
+	return files
 }
 
 // messageName returns the name of the generated type that a node names, or "".

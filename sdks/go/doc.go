@@ -25,5 +25,6 @@
 // A handler can record its progress with [Step], and wait without occupying a worker with [Sleep], [WaitFor], [Approval]
 // and [Call].
 //
-// The package corvotest helps you test your code with or without a server.
+// The package [corvo.dev/corvo/admin] manages queues, limits, budgets and access, and searches jobs. The package
+// [corvo.dev/corvo/corvotest] helps you test your code with or without a server.
 package corvo

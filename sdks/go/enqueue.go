@@ -189,8 +189,8 @@ func inList(err error, jobs, i int) error {
 
 func (c *Client) messages(ctx context.Context, jobs []*corvov1.EnqueueRequest) ([][]*corvov1.EnqueueRequest, error) {
 	return jobMessages(jobs, func() (int64, error) {
-		info, err := c.ServerInfo(ctx)
-		return info.PayloadBytesMax, err
+		info, err := call(ctx, c, c.rpc.worker.GetServerInfo, &corvov1.GetServerInfoRequest{})
+		return info.GetPayloadBytesMax(), err
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"google.golang.org/protobuf/proto"
 )
@@ -160,7 +161,7 @@ func TestAFrameThatIsTooLargeForAProxyIsSplit(t *testing.T) {
 			t.Errorf("%#v", got.err)
 		}
 	}
-	if info, err := client.Queue(within(t), queue); err != nil || info.Pending != 3 {
+	if info, err := admin.New(client).Queue(within(t), queue); err != nil || info.Pending != 3 {
 		t.Error(info, err)
 	}
 }

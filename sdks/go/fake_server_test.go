@@ -14,6 +14,7 @@ import (
 
 	rpc "connectrpc.com/connect"
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
 	"google.golang.org/protobuf/proto"
@@ -244,7 +245,7 @@ func TestACallIsTriedThirtyTimesByDefault(t *testing.T) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	})
 	client := connectToHandler(t, unavailable, corvo.WithRetryWait(time.Millisecond, time.Millisecond))
-	if _, err := client.ServerInfo(t.Context()); err == nil || tries.Load() != 30 {
+	if _, err := admin.New(client).ServerInfo(t.Context()); err == nil || tries.Load() != 30 {
 		t.Fatalf("%d tries ended with %v", tries.Load(), err)
 	}
 }

@@ -80,7 +80,7 @@ func (c *Client) requireFeatures(ctx context.Context, needed featureSet) error {
 	if cache.has(needed) {
 		return nil
 	}
-	info, err := c.ServerInfo(ctx)
+	info, err := call(ctx, c, c.rpc.worker.GetServerInfo, &corvov1.GetServerInfoRequest{})
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/internal/servertest"
 )
 
@@ -191,10 +192,10 @@ func TestWhatEndsAWait(t *testing.T) {
 	}{
 		"deleted": {func(_ *corvo.Client, _, id string) error { return other.Delete(within(t), id) }, corvo.NotFound},
 		"cleared": {func(_ *corvo.Client, q, _ string) error {
-			_, err := other.ClearQueue(within(t), q, corvo.ClearQueueOptions{})
+			_, err := admin.New(other).ClearQueue(within(t), q, admin.ClearQueueOptions{})
 			return err
 		}, corvo.NotFound},
-		"destroyed": {func(_ *corvo.Client, q, _ string) error { return other.DestroyQueue(within(t), q) }, corvo.NotFound},
+		"destroyed": {func(_ *corvo.Client, q, _ string) error { return admin.New(other).DestroyQueue(within(t), q) }, corvo.NotFound},
 		"closed":    {func(client *corvo.Client, _, _ string) error { client.Close(); return nil }, corvo.Cancelled},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 const (
@@ -29,7 +30,7 @@ func WithGroup(group string) EnqueueOption {
 	})
 }
 
-// WithLimit makes the job wait until a limit has room for it. Create the limit with [Limits.Put] first. A job can use up
+// WithLimit makes the job wait until a limit has room for it. Create the limit with Limits.Put of package admin first. A job can use up
 // to 4 limits, and a later option replaces an earlier option with the same name.
 //
 // Every key, such as a customer's ID, has the limit's whole capacity. A key can be up to 255 bytes, and it is empty for a
@@ -70,24 +71,24 @@ func WithSequence(sequence Sequence) EnqueueOption {
 }
 
 func encodeCheckedSequence(sequence Sequence) (*corvov1.Sequence, error) {
-	mode, check := cmp.Or(sequence.Mode, SequenceModeAppend), new(argumentCheck)
+	mode, check := cmp.Or(sequence.Mode, SequenceModeAppend), new(convert.Check)
 	message := &corvov1.Sequence{
 		Key: sequence.Key, MaxDelayMs: milliseconds(sequence.MaxDelay), Size: uint32(sequence.Size),
-		Mode:          corvov1.SequenceMode(check.enum("mode", "SEQUENCE_MODE_", corvov1.SequenceMode_value, string(mode))),
+		Mode:          corvov1.SequenceMode(check.Enum("mode", "SEQUENCE_MODE_", corvov1.SequenceMode_value, string(mode))),
 		HoldOnFailure: sequence.HoldOnFailure,
 	}
-	check.report(cmp.Or(atMost("key", sequence.Key, 255), span("max_delay", sequence.MaxDelay)))
+	check.Report(cmp.Or(atMost("key", sequence.Key, 255), span("max_delay", sequence.MaxDelay)))
 	switch {
 	case sequence.Key == "":
-		check.report(invalid("key", "must not be empty; use the ID of what the jobs work on, such as an invoice"))
+		check.Report(invalid("key", "must not be empty; use the ID of what the jobs work on, such as an invoice"))
 	case sequence.MaxDelay != 0 && mode != SequenceModeReplace:
-		check.report(invalid("max_delay", "applies only to the mode replace; remove it, or change the mode"))
+		check.Report(invalid("max_delay", "applies only to the mode replace; remove it, or change the mode"))
 	case mode == SequenceModeCollect:
-		check.between("size", int64(sequence.Size), 2, 1000)
+		check.Between("size", int64(sequence.Size), 2, 1000)
 	case sequence.Size != 0:
-		check.report(invalid("size", "applies only to the mode collect; remove it, or change the mode"))
+		check.Report(invalid("size", "applies only to the mode collect; remove it, or change the mode"))
 	}
-	return message, check.err
+	return message, check.Err
 }
 
 // Collector is a payload type whose values are collected into lists. You enqueue one item at a time, and the handler from

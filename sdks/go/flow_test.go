@@ -17,6 +17,7 @@ import (
 
 	rpc "connectrpc.com/connect"
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/corvotest"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/servertest"
@@ -144,7 +145,7 @@ func TestACollectorIsEnqueuedAsAnItemAndHandledAsASlice(t *testing.T) {
 
 func TestTheServerAcceptsAnOutboxRowWithAFlow(t *testing.T) {
 	client, queue := connect(t)
-	_, err := client.Limits.Put(within(t), "outbox", corvo.LimitOptions{Queues: []string{queue}, Concurrency: 1})
+	_, err := admin.New(client).Limits.Put(within(t), "outbox", admin.LimitOptions{Queues: []string{queue}, Concurrency: 1})
 	must(t, err)
 	sequence := corvo.Sequence{Key: "s", Mode: corvo.SequenceModeReplace, MaxDelay: time.Minute}
 	_, row, err := outbox.Row(corvo.To(queue, nil),

@@ -37,9 +37,9 @@ function otherCalls(): string {
   const block = (title: string) => new RegExp(`## ${title}.*?\`\`\`go\n(.*?)\`\`\``, "s").exec(readme)![1];
   const flow = /## Flow control.*?## Errors/s.exec(readme)![0].matchAll(/```go\n(.*?)```/gs);
   return `package main
-import ("context"; "crypto/tls"; "crypto/x509"; "fmt"; "log"; "time"; "corvo.dev/corvo"; "corvo.dev/corvo/corvootel")
+import ("context"; "crypto/tls"; "crypto/x509"; "fmt"; "log"; "time"; "corvo.dev/corvo"; "corvo.dev/corvo/admin"; "corvo.dev/corvo/corvootel")
 func _(ctx context.Context, client *corvo.Client, id, key string, authorities *x509.CertPool) {
-${block("Schedules")}${block("Connections")}${block("Workers")}
+${block("Schedules")}${block("Administration")}${block("Connections")}${block("Workers")}
 worker.Use(corvootel.Middleware())
 }
 func askModel(context.Context, Summarize) (tokens, status int) { return 0, 200 }

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"reflect"
 	"testing"
+
+	"corvo.dev/corvo/internal/convert"
 )
 
 func TestARawPayloadIsWhatUnmarshalMakesOfIt(t *testing.T) {
@@ -19,7 +21,7 @@ func TestARawPayloadIsWhatUnmarshalMakesOfIt(t *testing.T) {
 		if err := unmarshal(text, &wanted); err != nil {
 			t.Fatal(err)
 		}
-		delivery := &Delivery{RawPayload: rawJSON(text)}
+		delivery := &Delivery{RawPayload: convert.RawJSON(text)}
 		err := w.handlers["q"].do(context.Background(), delivery)
 		clear(delivery.RawPayload) // the handler has a copy
 		if err != nil || !reflect.DeepEqual(got, wanted) {

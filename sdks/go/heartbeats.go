@@ -67,7 +67,7 @@ func (w *Worker) heartbeat(ctx context.Context, jobs []*Delivery, limit time.Dur
 	w.obey(answer.Order)
 	for _, d := range jobs {
 		if said := answer.Jobs[d.ID]; said != nil {
-			one := beatenOf(said)
+			one := heartbeatResultOf(said)
 			d.renewed(one)
 			if one.Lost {
 				w.lose(d)
@@ -94,7 +94,7 @@ func (w *Worker) confirmed(ctx context.Context, jobs []*corvov1.FetchBatchJob) (
 			return nil, toError(ctx, err)
 		}
 		for _, job := range part {
-			if said := answer.Jobs[job.JobId]; said == nil || !beatenOf(said).Lost {
+			if said := answer.Jobs[job.JobId]; said == nil || !heartbeatResultOf(said).Lost {
 				kept = append(kept, job)
 			}
 		}

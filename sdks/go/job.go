@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // Job is the argument of a handler: the decoded payload, together with the fields and methods of [Delivery].
@@ -118,13 +119,13 @@ func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 		dueAt = time.UnixMilli(int64(j.DueMs)).UTC()
 	}
 	return &Delivery{
-		ID: j.JobId, Queue: j.Queue, RawPayload: rawJSON(j.PayloadJson), Attempt: int(j.Attempt),
+		ID: j.JobId, Queue: j.Queue, RawPayload: convert.RawJSON(j.PayloadJson), Attempt: int(j.Attempt),
 		MaxAttempts: int(j.MaxRetries), Releases: int(j.Releases), Fence: j.Fence,
-		Lease: time.Duration(j.LeaseDuration) * time.Second, Agent: decodeIfSet(j.Agent, decodeAgentPosition), RevisionNote: j.RevisionNote,
-		Flow: decodeIfSet(j.Flow, decodeFlow), TimeLimit: time.Duration(j.TimeLimitMs) * time.Millisecond,
+		Lease: time.Duration(j.LeaseDuration) * time.Second, Agent: convert.DecodeIfSet(j.Agent, decodeAgentPosition), RevisionNote: j.RevisionNote,
+		Flow: convert.DecodeIfSet(j.Flow, decodeFlow), TimeLimit: time.Duration(j.TimeLimitMs) * time.Millisecond,
 		Traceparent: j.Traceparent, client: c, checkpoint: j.CheckpointJson, tags: j.TagsJson,
 		stepsCursor: j.StepsCursor, attemptsBefore: int(j.AttemptsBefore), outputPosition: j.OutputPosition,
-		IdempotencyKey: j.IdempotencyKey, UniqueKey: j.UniqueKey, Batch: decodeIfSet(j.Batch, decodeJobBatch),
+		IdempotencyKey: j.IdempotencyKey, UniqueKey: j.UniqueKey, Batch: convert.DecodeIfSet(j.Batch, decodeJobBatch),
 		EnqueuedAt: enqueuedAt, DueAt: dueAt,
 	}
 }
@@ -187,7 +188,7 @@ func (d *Delivery) ExitChain() {
 func (d *Delivery) Result() json.RawMessage {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return rawJSON(d.result)
+	return convert.RawJSON(d.result)
 }
 
 // Checkpoint saves the handler's state, so that the next attempt can resume from [Delivery.LastCheckpoint]. The value
@@ -202,7 +203,7 @@ func (d *Delivery) Checkpoint(ctx context.Context, checkpoint any) error {
 		text = "null"
 	}
 	if isObject(text) { // a heartbeat, which also renews the lease, takes nothing else
-		_, err = d.beat(ctx, Beat{Checkpoint: json.RawMessage(text)})
+		_, err = d.beat(ctx, Heartbeat{Checkpoint: json.RawMessage(text)})
 		return err
 	}
 	_, err = d.Commit(ctx, Commit{Checkpoint: json.RawMessage(text), Keep: true})
@@ -218,7 +219,7 @@ func (d *Delivery) Progress(ctx context.Context, progress any) error {
 	if d.currentRollback().isCollecting() {
 		return nil
 	}
-	_, err := d.beat(ctx, Beat{Progress: progress})
+	_, err := d.beat(ctx, Heartbeat{Progress: progress})
 	return err
 }
 
@@ -226,13 +227,13 @@ func (d *Delivery) Progress(ctx context.Context, progress any) error {
 // budget. If that budget holds or cancels the job, the handler's context is cancelled. If a response is lost, the retry
 // can count the usage twice; a [Commit] always counts it once.
 func (d *Delivery) Usage(ctx context.Context, usage Usage) (over bool, err error) {
-	beaten, err := d.beat(ctx, Beat{Usage: usage})
-	return beaten.OverBudget, err
+	results, err := d.beat(ctx, Heartbeat{Usage: usage})
+	return results.OverBudget, err
 }
 
-func (d *Delivery) beat(ctx context.Context, beat Beat) (Beaten, error) {
+func (d *Delivery) beat(ctx context.Context, beat Heartbeat) (HeartbeatResult, error) {
 	if err := d.lostError(); err != nil {
-		return Beaten{}, err
+		return HeartbeatResult{}, err
 	}
 	ctx, cancel := withShutdownGrace(ctx)
 	defer cancel()
@@ -240,14 +241,14 @@ func (d *Delivery) beat(ctx context.Context, beat Beat) (Beaten, error) {
 		d.flushOutput(ctx)
 	}
 	beat.Fence, beat.Lease = d.Fence, d.Lease
-	beaten, err := d.client.Heartbeat(ctx, map[string]Beat{d.ID: beat})
+	results, err := d.client.Heartbeat(ctx, map[string]Heartbeat{d.ID: beat})
 	if err != nil {
-		return Beaten{}, err
+		return HeartbeatResult{}, err
 	}
 	if beat.Checkpoint != nil {
 		d.hasSavedCheckpoint.Store(true)
 	}
-	one := beaten[d.ID]
+	one := results[d.ID]
 	d.renewed(one)
 	if one.Lost && one.OverBudget {
 		return one, d.stopForBudget("per-job budget exceeded")
@@ -317,7 +318,7 @@ func (d *Delivery) isAcknowledged() bool {
 	return d.acknowledged
 }
 
-func (d *Delivery) renewed(answer Beaten) {
+func (d *Delivery) renewed(answer HeartbeatResult) {
 	if !answer.LeaseExpiresAt.IsZero() {
 		d.mu.Lock()
 		defer d.mu.Unlock()

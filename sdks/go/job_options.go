@@ -208,7 +208,8 @@ func WithCallbackURL(url string) EnqueueOption {
 	})
 }
 
-// WithCreator records you as the job's creator. The server accepts only your own [Identity.CallerID]. Default: none.
+// WithCreator records you as the job's creator. The server accepts only your own ID, which Access.WhoAmI of package admin
+// returns as CallerID. Default: none.
 func WithCreator(callerID string) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.Creator = callerID
@@ -258,7 +259,8 @@ func WithCheckpoint(checkpoint any) EnqueueOption {
 	})
 }
 
-// WithParentID makes the job a child of another job, so that [Batches.Children] lists it. Jobs that are enqueued by
+// WithParentID makes the job a child of another job, so that Batches.Children of package admin lists it.
+// Jobs that are enqueued by
 // [Delivery.Commit] have the running job as their parent by default.
 func WithParentID(id string) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
@@ -331,21 +333,21 @@ func WithAgent(limits Agent) EnqueueOption {
 	})
 }
 
-// Chain lists the jobs that follow a job. The server enqueues each step when the previous step has completed. A step's
+// Chain lists the jobs that follow a job. The server enqueues each of them when the previous job has completed. Its
 // payload must be a JSON object, and the server adds the fields previous_job_id and previous_result to it. To receive
 // them, declare them in your struct, and leave them at their zero values.
 type Chain struct {
-	// Then lists the 1 to 999 steps after the first.
+	// Then lists the 1 to 999 jobs after the first.
 	Then []Payload
-	// OnFailure is an optional job to enqueue if a step is dead. The server adds failed_job_id, failed_step and error to
+	// OnFailure is an optional job to enqueue if a job of the chain is dead. The server adds failed_job_id, failed_step and error to
 	// its payload.
 	OnFailure Payload
-	// OnExit is an optional job to enqueue after the last step has completed, or after a step has called
+	// OnExit is an optional job to enqueue after the last job has completed, or after a job has called
 	// [Delivery.ExitChain].
 	OnExit Payload
 }
 
-// WithChain makes the job the first step of a chain.
+// WithChain makes the job the first job of a chain.
 func WithChain(chain Chain) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		if len(chain.Then) == 0 || len(chain.Then) > 999 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // Ended reports whether the job is completed, dead or cancelled.
@@ -90,10 +91,10 @@ type Revision struct {
 // Revise returns a held job to its queue with changes, and resets its attempts. If you replace the payload or checkpoint of
 // a job with recorded steps, you must also use [WithFromStep], [WithFromStart] or [WithKeepSteps], and the job asks its questions again.
 func (c *Client) Revise(ctx context.Context, id string, revision Revision, options ...CallOption) error {
-	check := new(argumentCheck)
+	check := new(convert.Check)
 	request := &corvov1.RejectJobRequest{
 		JobId: id, Revise: true, Note: revision.Note,
-		PayloadJson: check.json("payload", revision.Payload), CheckpointJson: check.json("checkpoint", revision.Checkpoint),
+		PayloadJson: check.JSON("payload", revision.Payload), CheckpointJson: check.JSON("checkpoint", revision.Checkpoint),
 	}
 	_, err := checkedCall(ctx, c, check, c.rpc.job.RejectJob, request, options...)
 	return err

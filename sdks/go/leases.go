@@ -4,7 +4,6 @@ package corvo
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"time"
@@ -12,6 +11,7 @@ import (
 
 	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // The calls in this file are what a [Worker] does for its jobs. Use them to process jobs without one.
@@ -106,7 +106,7 @@ type AckOptions struct {
 	Usage Usage
 	// Artifacts are up to 100 files that belong to the result. Only a job that is completed can have them.
 	Artifacts []Artifact
-	// ExitChain skips the remaining steps of the job's chain.
+	// ExitChain skips the remaining jobs of the chain.
 	ExitChain bool
 	// AgentStatus finishes an iteration. "continue" asks for another iteration, "hold" asks for approval, and "done" or an
 	// empty string completes the job.
@@ -211,7 +211,7 @@ func (c *Client) Fail(ctx context.Context, id, message string, o FailOptions, op
 	if err != nil {
 		return Failed{}, err
 	}
-	return Failed{JobState(answer.Status), int(answer.AttemptsRemaining), timeOf(answer.NextAttemptAt)}, nil
+	return Failed{JobState(answer.Status), int(answer.AttemptsRemaining), convert.TimeOf(answer.NextAttemptAt)}, nil
 }
 
 func failRequest(id, message string, o FailOptions) (*corvov1.FailRequest, error) {
@@ -275,8 +275,8 @@ func releaseRequest(id string, o ReleaseOptions, isUnstarted bool) (*corvov1.Rel
 	}, err
 }
 
-// Beat is the heartbeat of one job.
-type Beat struct {
+// Heartbeat is what [Client.Heartbeat] reports for one job.
+type Heartbeat struct {
 	// Fence is the job's fencing token. See AckOptions.Fence.
 	Fence uint64
 	// Lease is how long the lease lasts from now on, at most 24h. Pass the job's Lease. Default: 60s, or the lease that
@@ -290,8 +290,8 @@ type Beat struct {
 	Usage Usage
 }
 
-// Beaten is the server's response to the heartbeat of one job.
-type Beaten struct {
+// HeartbeatResult is the server's response to the heartbeat of one job.
+type HeartbeatResult struct {
 	// Lost is true if the job was cancelled or its lease expired. Stop working on such a job.
 	Lost bool
 	// LeaseExpiresAt is when the lease expires unless it is renewed, by the server's clock.
@@ -301,7 +301,7 @@ type Beaten struct {
 }
 
 // Heartbeat renews the leases of up to 10,000 jobs, given by their IDs. A [Worker] does this automatically.
-func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Beat) (map[string]Beaten, error) {
+func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Heartbeat) (map[string]HeartbeatResult, error) {
 	request := &corvov1.HeartbeatRequest{Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(jobs))}
 	for id, beat := range jobs {
 		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, LeaseDuration: seconds(beat.Lease), Usage: beat.Usage.wire()}
@@ -318,30 +318,23 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Beat) (map[strin
 	if err != nil {
 		return nil, err
 	}
-	beaten := make(map[string]Beaten, len(answer.Jobs))
+	results := make(map[string]HeartbeatResult, len(answer.Jobs))
 	for id, job := range answer.Jobs {
-		beaten[id] = beatenOf(job)
+		results[id] = heartbeatResultOf(job)
 	}
-	return beaten, nil
+	return results, nil
 }
 
 func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
 
-func beatenOf(job *corvov1.HeartbeatJobResponse) Beaten {
+func heartbeatResultOf(job *corvov1.HeartbeatJobResponse) HeartbeatResult {
 	// If a budget has just stopped the job, the server still says "ok", but does not renew the lease.
 	isStopped := job.BudgetExceeded && job.LeaseExpiresAt == nil
-	return Beaten{job.Status != "ok" || isStopped, timeOf(job.LeaseExpiresAt), job.BudgetExceeded}
+	return HeartbeatResult{job.Status != "ok" || isStopped, convert.TimeOf(job.LeaseExpiresAt), job.BudgetExceeded}
 }
 
 // fit truncates text to 64 KiB, and replaces invalid UTF-8, which protobuf rejects.
 func fit(text string) string {
 	const bytesMax = 64 << 10
 	return validText(text[:min(len(text), bytesMax)])
-}
-
-func rawJSON(text string) json.RawMessage {
-	if text == "" {
-		return nil
-	}
-	return json.RawMessage(text)
 }

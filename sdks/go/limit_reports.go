@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // LimitReport tells one of a job's limits what happened during an attempt. Use it for jobs that you leased with
@@ -61,7 +62,7 @@ func (d *Delivery) Charge(limit string, cost int) error {
 func (d *Delivery) checkOwnLimit(caller, limit string) error {
 	remedy := "add the limit to the job with WithLimit"
 	if d.Flow != nil && len(d.Flow.Limits) > 0 {
-		names := mapList(d.Flow.Limits, func(use LimitUse) string { return use.Name })
+		names := convert.MapList(d.Flow.Limits, func(use LimitUse) string { return use.Name })
 		if slices.Contains(names, limit) {
 			return nil
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/internal/servertest"
 )
 
@@ -30,6 +31,6 @@ func TestAHostThatIsGoneIsLeft(t *testing.T) {
 	t.Cleanup(others.CloseIdleConnections)
 	network := corvo.WithRoundTripper(lostHost{"127.0.0.1:1", others})
 	client := connectTo(t, "http://127.0.0.1:1,"+servertest.Shared(t).URL, network, corvo.WithTimeout(20*time.Second))
-	_, err := client.ServerInfo(t.Context())
+	_, err := admin.New(client).ServerInfo(t.Context())
 	must(t, err)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/internal/servertest"
 )
 
@@ -41,7 +42,7 @@ func connect(t *testing.T, options ...corvo.ClientOption) (*corvo.Client, string
 // caughtUp returns a client whose searches include all earlier writes, even if the search index is slow.
 func caughtUp(t *testing.T, client *corvo.Client) *corvo.Client {
 	t.Helper()
-	status, err := client.Status(within(t))
+	status, err := admin.New(client).Status(within(t))
 	must(t, err)
 	return client.AtLeast(status.AppliedIndex)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/internal/servertest"
 )
 
@@ -23,7 +24,7 @@ func expectReason(t *testing.T, err error, wanted corvo.Reason) {
 func TestStatus(t *testing.T) {
 	client, queue := connect(t)
 	addJob(t, client, queue)
-	s, err := client.Status(within(t))
+	s, err := admin.New(client).Status(within(t))
 	must(t, err)
 	if s.Status != "healthy" || s.State != "Leader" || s.LeaderID != s.NodeID || !s.Durable || s.Shards != 1 ||
 		s.Term == 0 || s.AppliedIndex == 0 || s.CommitIndex < s.AppliedIndex || s.LiveJobs == 0 || s.StateBytes == 0 ||
@@ -43,9 +44,9 @@ func TestADrainedQueueHandsOutNoJobs(t *testing.T) {
 		must(t, err)
 		return len(jobs)
 	}
-	must(t, client.DrainQueue(within(t), queue))
+	must(t, admin.New(client).DrainQueue(within(t), queue))
 	drained := fetched()
-	must(t, client.ResumeQueue(within(t), queue))
+	must(t, admin.New(client).ResumeQueue(within(t), queue))
 	if resumed := fetched(); drained != 0 || resumed != 1 {
 		t.Errorf("%d jobs, then %d", drained, resumed)
 	}
@@ -62,20 +63,20 @@ func TestPagesAndFulltext(t *testing.T) {
 		must(t, err)
 		ids = append(ids, added.ID)
 	}
-	options := corvo.PageOptions{Sort: "priority", Ascending: true, Limit: 2}
-	first, err := caughtUp(t, client).Search.Page(ctx, corvo.JobFilter{Queue: corvo.Ptr(queue)}, options)
+	options := admin.PageOptions{Sort: "priority", Ascending: true, Limit: 2}
+	first, err := admin.New(caughtUp(t, client)).Search.Page(ctx, admin.JobFilter{Queue: corvo.Ptr(queue)}, options)
 	must(t, err)
 	if len(first.Jobs) != 2 || first.Jobs[0].ID != ids[2] || first.Jobs[1].ID != ids[0] || first.Total != 3 || first.LogIndex == 0 {
 		t.Errorf("%+v", first)
 	}
 	options.Cursor = first.Cursor
-	last, err := client.Search.Page(ctx, corvo.JobFilter{Queue: corvo.Ptr(queue)}, options)
+	last, err := admin.New(client).Search.Page(ctx, admin.JobFilter{Queue: corvo.Ptr(queue)}, options)
 	if err != nil || len(last.Jobs) != 1 || last.Jobs[0].ID != ids[1] || last.Cursor != "" {
 		t.Errorf("%+v %v", last, err)
 	}
 
 	for limit, count := range map[int]int{0: 3, 2: 2} {
-		found, err := client.AtLeast(last.LogIndex).Search.Fulltext(ctx, word, corvo.FulltextOptions{Limit: limit})
+		found, err := admin.New(client.AtLeast(last.LogIndex)).Search.Fulltext(ctx, word, admin.FulltextOptions{Limit: limit})
 		if err != nil || len(found) != count {
 			t.Fatalf("%+v %v", found, err)
 		}
@@ -84,63 +85,63 @@ func TestPagesAndFulltext(t *testing.T) {
 			t.Errorf("%+v", m)
 		}
 	}
-	_, err = client.Search.Fulltext(ctx, "", corvo.FulltextOptions{})
+	_, err = admin.New(client).Search.Fulltext(ctx, "", admin.FulltextOptions{})
 	expectReason(t, err, corvo.Required)
-	_, err = client.Search.Fulltext(ctx, word, corvo.FulltextOptions{Limit: 501})
+	_, err = admin.New(client).Search.Fulltext(ctx, word, admin.FulltextOptions{Limit: 501})
 	expectReason(t, err, corvo.InvalidArgument)
-	_, err = client.Search.Page(ctx, corvo.JobFilter{}, corvo.PageOptions{Limit: 1001})
+	_, err = admin.New(client).Search.Page(ctx, admin.JobFilter{}, admin.PageOptions{Limit: 1001})
 	expectReason(t, err, corvo.InvalidArgument)
 }
 
 func TestAdministration(t *testing.T) {
 	const adminKey, otherKey = "the-key-of-the-admin", "the-key-of-a-reader"
 	url := servertest.Start(t).URL
-	_, err := connectTo(t, url).Access.CreateKey(within(t), "ada", corvo.KeyOptions{Key: adminKey, Role: "admin"})
+	_, err := admin.New(connectTo(t, url)).Access.CreateKey(within(t), "ada", admin.KeyOptions{Key: adminKey, Role: "admin"})
 	must(t, err)
 	client := connectTo(t, url, corvo.WithAPIKey(adminKey))
 	access, ctx := client.Access, within(t)
 
 	t.Run("keys", func(t *testing.T) {
 		reader := connectTo(t, url, corvo.WithAPIKey(otherKey))
-		key, err := access.CreateKey(ctx, "bob", corvo.KeyOptions{Key: otherKey})
+		key, err := access.CreateKey(ctx, "bob", admin.KeyOptions{Key: otherKey})
 		must(t, err)
-		must(t, access.SetRole(ctx, "lister", []corvo.Permission{{Resource: "queues", Actions: []string{"read"}}}))
+		must(t, access.SetRole(ctx, "lister", []admin.Permission{{Resource: "queues", Actions: []string{"read"}}}))
 		must(t, access.AssignRole(ctx, key.KeyHash, "lister"))
 		if roles, err := access.KeyRoles(ctx, key.KeyHash); err != nil || !slices.Equal(roles, []string{"lister"}) {
 			t.Error(roles, err)
 		}
-		expectReason(t, reader.Access.SetRateLimits(ctx, "default", corvo.RateLimitOptions{}), corvo.PermissionDenied)
-		_, err = access.CreateKey(ctx, "bob", corvo.KeyOptions{Key: otherKey, Disabled: true})
+		expectReason(t, admin.New(reader).Access.SetRateLimits(ctx, "default", admin.RateLimitOptions{}), corvo.PermissionDenied)
+		_, err = access.CreateKey(ctx, "bob", admin.KeyOptions{Key: otherKey, Disabled: true})
 		must(t, err)
-		_, err = reader.Queues(ctx)
+		_, err = admin.New(reader).Queues(ctx)
 		expectReason(t, err, corvo.Unauthenticated)
 	})
 	t.Run("rate limits", func(t *testing.T) {
-		must(t, access.CreateNamespace(ctx, "shop", corvo.NamespaceOptions{}))
-		must(t, access.CreateNamespace(ctx, "first", corvo.NamespaceOptions{Shard: corvo.Ptr(0)}))
-		expectReason(t, access.CreateNamespace(ctx, "second", corvo.NamespaceOptions{Shard: corvo.Ptr(1)}), corvo.InvalidValue) // the server has one shard
+		must(t, access.CreateNamespace(ctx, "shop", admin.NamespaceOptions{}))
+		must(t, access.CreateNamespace(ctx, "first", admin.NamespaceOptions{Shard: corvo.Ptr(0)}))
+		expectReason(t, access.CreateNamespace(ctx, "second", admin.NamespaceOptions{Shard: corvo.Ptr(1)}), corvo.InvalidValue) // the server has one shard
 		if all, err := access.Namespaces(ctx); err != nil || len(all) != 3 || all[1].Name != "first" || all[1].Shard != 0 || all[1].LeaderID != "" {
 			t.Errorf("%+v: %v", all, err)
 		}
-		all := corvo.RateLimitOptions{ReadRPS: 0.5, WriteRPS: 2, ReadBurst: 3, WriteBurst: 4}
-		for _, limits := range []corvo.RateLimitOptions{all, {WriteBurst: 5}, {}} {
+		all := admin.RateLimitOptions{ReadRPS: 0.5, WriteRPS: 2, ReadBurst: 3, WriteBurst: 4}
+		for _, limits := range []admin.RateLimitOptions{all, {WriteBurst: 5}, {}} {
 			must(t, access.SetRateLimits(ctx, "shop", limits))
 			stored, err := access.RateLimits(ctx, "shop")
-			got := corvo.RateLimitOptions{
+			got := admin.RateLimitOptions{
 				ReadRPS: stored.ReadRPS, ReadBurst: stored.ReadBurst, WriteRPS: stored.WriteRPS, WriteBurst: stored.WriteBurst,
 			}
-			if err != nil || got != limits || stored.UsingDefaults != (limits == corvo.RateLimitOptions{}) {
+			if err != nil || got != limits || stored.UsingDefaults != (limits == admin.RateLimitOptions{}) {
 				t.Errorf("%+v, not %+v: %v", got, limits, err)
 			}
 		}
-		expectReason(t, access.SetRateLimits(ctx, "shop", corvo.RateLimitOptions{ReadBurst: 0.5}), corvo.InvalidValue)
+		expectReason(t, access.SetRateLimits(ctx, "shop", admin.RateLimitOptions{ReadBurst: 0.5}), corvo.InvalidValue)
 		expectReason(t, access.SetRateLimits(ctx, "nobody", all), corvo.NotFound)
 	})
 	t.Run("audit log", func(t *testing.T) {
-		must(t, client.PauseQueue(ctx, "mail"))
-		must(t, client.DrainQueue(ctx, "mail"))
-		must(t, client.PauseQueue(ctx, "other"))
-		filter := corvo.AuditFilter{Subject: "mail", Principal: "ada", Limit: 1, Offset: 1}
+		must(t, admin.New(client).PauseQueue(ctx, "mail"))
+		must(t, admin.New(client).DrainQueue(ctx, "mail"))
+		must(t, admin.New(client).PauseQueue(ctx, "other"))
+		filter := admin.AuditFilter{Subject: "mail", Principal: "ada", Limit: 1, Offset: 1}
 		page, err := access.AuditLog(ctx, filter)
 		if err != nil || page.Total != 2 || len(page.Entries) != 1 {
 			t.Fatal(page, err)
@@ -150,7 +151,7 @@ func TestAdministration(t *testing.T) {
 			e.Namespace != "default" || e.Subject != "mail" || e.StatusCode != 200 || time.Since(e.At).Abs() > time.Hour {
 			t.Errorf("%+v", e)
 		}
-		for _, none := range []corvo.AuditFilter{
+		for _, none := range []admin.AuditFilter{
 			{Since: e.At.Add(time.Hour)}, {Until: e.At.Add(-time.Hour)}, {Principal: "eve"}, {Method: "DELETE"},
 			{PathPrefix: "/nothing"}, {Namespace: "shop"},
 		} {
@@ -166,15 +167,15 @@ func TestAdministration(t *testing.T) {
 		usage := corvo.Usage{InputTokens: 2, OutputTokens: 3, CacheCreationTokens: 4, CacheReadTokens: 5, CostUSD: 0.25}
 		_, err = client.Ack(ctx, id, corvo.AckOptions{Usage: usage})
 		must(t, err)
-		wanted := []corvo.BillingRow{{
+		wanted := []admin.BillingRow{{
 			Namespace: "default", InputTokens: 2, OutputTokens: 3, CacheCreationTokens: 4, CacheReadTokens: 5, CostUSD: 0.25, Count: 1,
 		}}
 		for _, period := range []time.Duration{0, 90 * time.Minute} {
-			if rows, err := client.Budgets.Billing(ctx, corvo.BillingOptions{Period: period}); err != nil || !slices.Equal(rows, wanted) {
+			if rows, err := admin.New(client).Budgets.Billing(ctx, admin.BillingOptions{Period: period}); err != nil || !slices.Equal(rows, wanted) {
 				t.Error(rows, err)
 			}
 		}
-		_, err = client.Budgets.Billing(ctx, corvo.BillingOptions{Period: -time.Hour})
+		_, err = admin.New(client).Budgets.Billing(ctx, admin.BillingOptions{Period: -time.Hour})
 		expectReason(t, err, "INVALID_PERIOD")
 	})
 }
@@ -184,7 +185,7 @@ func TestAWorkerIsListedWithTheVersionOfItsProgram(t *testing.T) {
 	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithWorkerID(queue), corvo.WithVersion("1.9.2"))
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[int]) error {
 		worker.Introduce(ctx)
-		workers, err := client.Workers(ctx)
+		workers, err := admin.New(client).Workers(ctx)
 		for _, w := range workers {
 			if w.ID == queue {
 				return job.SetResult(append(w.Capabilities, w.Version))
@@ -208,7 +209,7 @@ func TestTheWaitsBetweenTriesCanBeSet(t *testing.T) {
 		tries.Add(1)
 		w.WriteHeader(http.StatusBadGateway)
 	}), corvo.WithTries(50), corvo.WithRetryWait(time.Millisecond, time.Millisecond))
-	_, err = client.Status(context.Background()) // with the default waits, 50 tries do not fit into its 30 s
+	_, err = admin.New(client).Status(context.Background()) // with the default waits, 50 tries do not fit into its 30 s
 	if expectReason(t, err, corvo.Unavailable); tries.Load() != 50 {
 		t.Errorf("%d tries", tries.Load())
 	}

@@ -197,7 +197,8 @@ func (f fieldOption) misplaced() *Error {
 }
 
 // WithNote records why you made a change, in at most 4 KiB. The note appears in the audit log and in events. It is valid
-// for Cancel, Hold, Approve, Reject, PauseQueue and Search.Bulk, and other calls fail with [InvalidArgument].
+// for Cancel, Hold, Approve and Reject, and for PauseQueue and Search.Bulk in package admin.
+// Other calls fail with [InvalidArgument].
 func WithNote(note string) CallOption { return fieldOption{"WithNote", "note", validText(note)} }
 
 // WithHoldID names the hold or question that you reviewed, for [Client.Approve], [Client.Reject] and [Client.Revise]. The call
@@ -240,3 +241,7 @@ type RequestIDOption string
 func WithRequestID(id string) RequestIDOption { return RequestIDOption(id) }
 
 func (id RequestIDOption) applyToCall(o *callOptions) { o.requestID = string(id) }
+
+// Ptr returns a pointer to a value. Use it for options that distinguish a zero value from "not set", as in
+// corvo.Schedule{Paused: corvo.Ptr(false)}.
+func Ptr[T any](value T) *T { return &value }

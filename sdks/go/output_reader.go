@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // OutputKind is the kind of an [OutputEntry], which determines the fields that are set.
@@ -47,14 +48,16 @@ type OutputEntry struct {
 }
 
 // OutputOption is an option of [Client.Output].
-type OutputOption func(*corvov1.ReadOutputRequest)
+type OutputOption func(*outputOptions)
+
+type outputOptions struct{ *corvov1.ReadOutputRequest }
 
 // WithAfter skips the entries up to and including this Seq, so that you can resume where you stopped. Default: 0.
-func WithAfter(seq uint64) OutputOption { return func(r *corvov1.ReadOutputRequest) { r.After = seq } }
+func WithAfter(seq uint64) OutputOption { return func(o *outputOptions) { o.After = seq } }
 
 // WithFollow sets whether to wait for new entries until the job has finished. Default: true.
 func WithFollow(follow bool) OutputOption {
-	return func(r *corvov1.ReadOutputRequest) { r.Follow = follow }
+	return func(o *outputOptions) { o.Follow = follow }
 }
 
 // Output streams a job's output, oldest entry first, until the job has finished. After a lost connection, it resumes without
@@ -68,7 +71,7 @@ func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOpti
 		}
 		request := &corvov1.ReadOutputRequest{JobId: id, Follow: true}
 		for _, option := range options {
-			option(request)
+			option(&outputOptions{request})
 		}
 		stream := resumableStream[corvov1.ReadOutputRequest, corvov1.ReadOutputResponse]{client: c, open: c.rpc.output.ReadOutput, request: request}
 		if !request.Follow {
@@ -90,7 +93,7 @@ func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOpti
 
 func outputEntryOf(e *corvov1.OutputEntry) OutputEntry {
 	return OutputEntry{
-		Seq: e.Seq, Kind: OutputKind(enumWord("OUTPUT_KIND_", e.Kind)), At: timeOf(e.At), Attempt: int(e.Attempt), Step: e.Step,
-		Text: e.Text, Data: rawJSON(e.DataJson), Level: e.Level, Reset: e.Reset_, State: JobState(e.State), HoldID: e.HoldId,
+		Seq: e.Seq, Kind: OutputKind(convert.EnumWord("OUTPUT_KIND_", e.Kind)), At: convert.TimeOf(e.At), Attempt: int(e.Attempt), Step: e.Step,
+		Text: e.Text, Data: convert.RawJSON(e.DataJson), Level: e.Level, Reset: e.Reset_, State: JobState(e.State), HoldID: e.HoldId,
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // listedQueuesMax is the most queues that a worker names in every request.
@@ -99,7 +100,7 @@ func (q *queueOrder) count(jobs []*corvov1.FetchBatchJob) {
 		return
 	}
 	// A queue that is further behind had nothing to offer, and must not save up credit for later.
-	least := q.served[slices.MinFunc(mapList(jobs, (*corvov1.FetchBatchJob).GetQueue), q.compare)]
+	least := q.served[slices.MinFunc(convert.MapList(jobs, (*corvov1.FetchBatchJob).GetQueue), q.compare)]
 	for _, name := range q.names {
 		q.served[name] = max(q.served[name], least)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 // Types of frames and error codes of HTTP/2 (RFC 9113).
@@ -127,7 +128,7 @@ func TestWithoutAConfiguredServerTheErrorSaysHowToStartOne(t *testing.T) {
 	client, err := corvo.Connect(corvo.WithRoundTripper(lostHost{name: "localhost:8080"}), corvo.WithTries(1))
 	must(t, err)
 	defer client.Close()
-	if _, err := client.ServerInfo(within(t)); err == nil || !strings.Contains(err.Error(), `start one with "corvo dev"`) {
+	if _, err := admin.New(client).ServerInfo(within(t)); err == nil || !strings.Contains(err.Error(), `start one with "corvo dev"`) {
 		t.Error(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // Schedule holds the options of a schedule.
@@ -54,15 +55,15 @@ func scheduleRequest(name, cron string, payload Payload, schedule Schedule) (*co
 	if err != nil {
 		return nil, err
 	}
-	check := new(argumentCheck)
+	check := new(convert.Check)
 	request := &corvov1.PutScheduleRequest{
 		Name: name, Cron: cron, Timezone: schedule.Timezone, Job: job, Paused: schedule.Paused,
 		Description: schedule.Description,
-		Overlap:     corvov1.OverlapPolicy(check.enum("overlap", "OVERLAP_POLICY_", corvov1.OverlapPolicy_value, string(schedule.Overlap))),
-		CatchUp:     corvov1.CatchUpPolicy(check.enum("catch_up", "CATCH_UP_POLICY_", corvov1.CatchUpPolicy_value, string(schedule.CatchUp))),
+		Overlap:     corvov1.OverlapPolicy(check.Enum("overlap", "OVERLAP_POLICY_", corvov1.OverlapPolicy_value, string(schedule.Overlap))),
+		CatchUp:     corvov1.CatchUpPolicy(check.Enum("catch_up", "CATCH_UP_POLICY_", corvov1.CatchUpPolicy_value, string(schedule.CatchUp))),
 	}
 	if schedule.Jitter != 0 {
 		request.Jitter = durationText(schedule.Jitter)
 	}
-	return request, check.err
+	return request, check.Err
 }

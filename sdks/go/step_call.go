@@ -12,6 +12,7 @@ import (
 	"strconv"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // Child is a job that [Start] has enqueued. R is the type of its result.
@@ -98,7 +99,7 @@ func CallAll[R any, P Payload](ctx context.Context, name string, payloads []P, o
 		return nil, err
 	}
 	results := make([]R, len(payloads))
-	list := newChildren[R](mapList(payloads, func(payload P) Payload { return payload }), options, false)
+	list := newChildren[R](convert.MapList(payloads, func(payload P) Payload { return payload }), options, false)
 	if problem := list.assignNames(c); problem != nil {
 		return nil, c.fail(problem)
 	}

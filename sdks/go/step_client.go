@@ -11,14 +11,15 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // Signal sends a signal to an unfinished job. If the job is not waiting for it yet, the server keeps it for the job's next
 // [WaitFor]. The value can be up to 256 KiB as JSON, and nil is sent as true. Signal fails with [WrongState] if the job has
 // finished, and with [QuotaExceeded] if it has no room for more unread signals of that name.
 func (c *Client) Signal(ctx context.Context, jobID, name string, value any, options ...CallOption) error {
-	check := new(argumentCheck)
-	request := &corvov1.SignalJobRequest{JobId: jobID, Name: name, ValueJson: check.json("value", value)}
+	check := new(convert.Check)
+	request := &corvov1.SignalJobRequest{JobId: jobID, Name: name, ValueJson: check.JSON("value", value)}
 	_, err := checkedCall(ctx, c, check, c.rpc.step.SignalJob, request, options...)
 	return err
 }
@@ -98,8 +99,8 @@ func (c *Client) Steps(ctx context.Context, jobID string) (JobSteps, error) {
 	all, err := listSteps(jobID, "", func(request *corvov1.ListStepsRequest) (*corvov1.ListStepsResponse, error) {
 		return call(ctx, c, c.rpc.step.ListSteps, request)
 	})
-	return JobSteps{mapList(all.GetSteps(), stepInfoOf), mapList(all.GetUnreadSignals(), func(s *corvov1.UnreadSignal) UnreadSignal {
-		return UnreadSignal{s.Name, rawJSON(s.ValueJson), timeOf(s.SentAt)}
+	return JobSteps{convert.MapList(all.GetSteps(), stepInfoOf), convert.MapList(all.GetUnreadSignals(), func(s *corvov1.UnreadSignal) UnreadSignal {
+		return UnreadSignal{s.Name, convert.RawJSON(s.ValueJson), convert.TimeOf(s.SentAt)}
 	})}, err
 }
 
@@ -136,16 +137,16 @@ func listSteps(
 
 func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 	info := StepInfo{
-		Name: r.Name, Kind: enumWord("STEP_KIND_", r.Kind), State: enumWord("STEP_STATE_", r.State), Result: rawJSON(r.ResultJson),
-		Error: r.Error, ErrorReason: Reason(r.ErrorReason), Attempt: int(r.Attempt), StartedAt: timeOf(r.StartedAt),
-		FinishedAt: timeOf(r.FinishedAt), Signals: r.Signals, Steps: r.Steps, Question: r.Question, Deadline: timeOf(r.Deadline),
+		Name: r.Name, Kind: convert.EnumWord("STEP_KIND_", r.Kind), State: convert.EnumWord("STEP_STATE_", r.State), Result: convert.RawJSON(r.ResultJson),
+		Error: r.Error, ErrorReason: Reason(r.ErrorReason), Attempt: int(r.Attempt), StartedAt: convert.TimeOf(r.StartedAt),
+		FinishedAt: convert.TimeOf(r.FinishedAt), Signals: r.Signals, Steps: r.Steps, Question: r.Question, Deadline: convert.TimeOf(r.Deadline),
 		TriggerName: r.TriggerName, Approved: r.Approved, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId,
 		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated, HoldID: r.HoldId,
 		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Inserted: r.Inserted, SkippedSignals: int(r.SkippedSignals),
 		Uncancellable: r.Uncancellable, ChildUndoUnfinished: r.ChildUndoUnfinished, Fingerprint: r.Fingerprint, UndoKey: r.UndoKey,
 	}
 	if r.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_UNSPECIFIED {
-		info.Trigger = enumWord("WAIT_TRIGGER_", r.Trigger)
+		info.Trigger = convert.EnumWord("WAIT_TRIGGER_", r.Trigger)
 	}
 	if u := r.Usage; u != nil {
 		info.Usage = Usage{u.InputTokens, u.OutputTokens, u.CacheCreationTokens, u.CacheReadTokens, u.Model, u.Provider, u.CostUsd}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 const (
@@ -157,7 +158,7 @@ func (e *execution) recordChanged(name string) {
 // enqueue gives a call its place once all of its steps have finished. A step that the handler has cancelled gets none,
 // because it waits to be cancelled again.
 func (e *execution) enqueue(c *stepCall) {
-	c.records = mapList(c.names, func(name string) *corvov1.StepRecord { return e.records.byName[name] })
+	c.records = convert.MapList(c.names, func(name string) *corvov1.StepRecord { return e.records.byName[name] })
 	c.decisive = slices.MaxFunc(c.records, func(a, b *corvov1.StepRecord) int { return cmp.Compare(weightOf(a), weightOf(b)) })
 	if c.place = placeOf(c.decisive); c.isStart && c.hasSucceeded() {
 		c.place = place{c.decisive.CreatedVersion, 0}

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // stepCall is one call of a function such as Step, Sleep or Child.Result.
@@ -170,7 +171,7 @@ func (e *execution) claim(c *stepCall, i int, record *corvov1.StepRecord) *outco
 		return nil
 	case record.Kind != c.kind:
 		return stepChanged(name, fmt.Sprintf("was recorded as a %s step and is now a %s step",
-			enumWord("STEP_KIND_", record.Kind), enumWord("STEP_KIND_", c.kind)))
+			convert.EnumWord("STEP_KIND_", record.Kind), convert.EnumWord("STEP_KIND_", c.kind)))
 	case e.wasLeftBehind(c, name):
 		return outcomeOf(stepProblem(StepChanged, name, "was reached so late that the replay may have taken another path; "+
 			"move the slow work in front of it into a step"))

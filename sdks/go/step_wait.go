@@ -10,6 +10,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -124,7 +125,7 @@ func First(ctx context.Context, name string, timeout time.Duration, contenders .
 	case err != nil:
 		return Winner{}, err
 	case record.Trigger == corvov1.WaitTrigger_WAIT_TRIGGER_SIGNAL:
-		return Winner{WinnerSignal, record.TriggerName, rawJSON(record.ResultJson)}, nil
+		return Winner{WinnerSignal, record.TriggerName, convert.RawJSON(record.ResultJson)}, nil
 	case record.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_STEP:
 		return Winner{Kind: WinnerTimeout}, nil
 	}
@@ -133,7 +134,7 @@ func First(ctx context.Context, name string, timeout time.Duration, contenders .
 		return Winner{}, err
 	}
 	winner := Winner{Kind: WinnerChild, Name: record.TriggerName}
-	err = c.receive(func() error { winner.Value = rawJSON(c.decisive.ResultJson); return nil })
+	err = c.receive(func() error { winner.Value = convert.RawJSON(c.decisive.ResultJson); return nil })
 	return winner, err
 }
 

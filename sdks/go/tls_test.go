@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/internal/servertest"
 )
 
@@ -86,7 +87,7 @@ func TestTLSWithAPrivateAuthorityAndAClientCertificate(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := connectTo(t, url, corvo.WithTLS(config), corvo.WithTries(1))
-			if _, err := client.ServerInfo(within(t)); !errors.Is(err, corvo.Unavailable) {
+			if _, err := admin.New(client).ServerInfo(within(t)); !errors.Is(err, corvo.Unavailable) {
 				t.Error(err)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 type tree struct {
@@ -81,9 +82,9 @@ func TestWhatTheClientReturnsSurvivesJSON(t *testing.T) {
 	ctx, id := within(t), addJob(t, client, queue)
 	job, err := client.Job(ctx, id)
 	must(t, err)
-	page, err := client.Events(ctx, corvo.ListEventsOptions{JobIDs: []string{id}, Limit: 1})
+	page, err := admin.New(client).Events(ctx, admin.ListEventsOptions{JobIDs: []string{id}, Limit: 1})
 	must(t, err)
-	why, err := client.Explain(ctx, id)
+	why, err := admin.New(client).Explain(ctx, id)
 	must(t, err)
 	for _, value := range []any{job, &page.Events[0], &why} {
 		text, err := json.Marshal(value)
@@ -140,7 +141,7 @@ func TestANoteReachesTheEventOrIsRejected(t *testing.T) {
 	}
 	_, err := client.Cancel(within(t), id, corvo.WithNote("ordered twice"))
 	must(t, err)
-	page, err := client.Events(within(t), corvo.ListEventsOptions{JobIDs: []string{id}, Types: []string{"cancelled"}, Limit: 1})
+	page, err := admin.New(client).Events(within(t), admin.ListEventsOptions{JobIDs: []string{id}, Types: []string{"cancelled"}, Limit: 1})
 	events := page.Events
 	if err != nil || len(events) != 1 || events[0].Reason != "ordered twice" {
 		t.Error(events, err)
@@ -151,29 +152,29 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 	client, queue := connect(t)
 	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
 	must(t, err)
-	search, filter, none := client.Search, corvo.JobFilter{Queue: corvo.Ptr(queue)}, corvo.Ptr[int64](0)
-	for reason, targets := range map[corvo.Reason][]corvo.BulkTarget{
+	search, filter, none := client.Search, admin.JobFilter{Queue: corvo.Ptr(queue)}, corvo.Ptr[int64](0)
+	for reason, targets := range map[corvo.Reason][]admin.BulkTarget{
 		corvo.InvalidArgument: {
-			{Filter: corvo.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{}}},
-			{Filter: corvo.JobFilter{Queue: corvo.Ptr(queue), Tags: map[string]string{}}},
-			{Filter: corvo.JobFilter{Queue: corvo.Ptr(queue), Group: corvo.Ptr("")}},
+			{Filter: admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{}}},
+			{Filter: admin.JobFilter{Queue: corvo.Ptr(queue), Tags: map[string]string{}}},
+			{Filter: admin.JobFilter{Queue: corvo.Ptr(queue), Group: corvo.Ptr("")}},
 			{Filter: filter, ExpectedCount: corvo.Ptr[int64](-1)},
 		},
 		corvo.ScopeChanged: {{Filter: filter, ExpectedCount: none}, {JobIDs: []string{added.ID}, ExpectedCount: none}},
 	} {
 		for _, target := range targets {
-			if _, err := search.Bulk(within(t), corvo.BulkCancel, target); !errors.Is(err, reason) {
+			if _, err := search.Bulk(within(t), admin.BulkCancel, target); !errors.Is(err, reason) {
 				t.Errorf("%+v: got %v, want %s", target, err, reason)
 			}
 		}
 	}
-	noIDs := corvo.BulkTarget{JobIDs: []string{}, Filter: filter}
-	if done, err := search.Bulk(within(t), corvo.BulkCancel, noIDs); err != nil || done.Affected != 0 {
+	noIDs := admin.BulkTarget{JobIDs: []string{}, Filter: filter}
+	if done, err := search.Bulk(within(t), admin.BulkCancel, noIDs); err != nil || done.Affected != 0 {
 		t.Errorf("an empty list of IDs: %+v, %v", done, err)
 	}
 	for name, count := range map[string]int64{queue + ".unused": 0, queue: 1} {
-		target := corvo.BulkTarget{Filter: corvo.JobFilter{Queue: corvo.Ptr(name)}, ExpectedCount: &count}
-		if done, err := search.Bulk(within(t), corvo.BulkCancel, target); err != nil || done.Affected != count {
+		target := admin.BulkTarget{Filter: admin.JobFilter{Queue: corvo.Ptr(name)}, ExpectedCount: &count}
+		if done, err := search.Bulk(within(t), admin.BulkCancel, target); err != nil || done.Affected != count {
 			t.Errorf("%s: %+v, %v", name, done, err)
 		}
 	}
@@ -181,18 +182,18 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 
 func TestNoKeyIsCreatedWithAnEmptyRestriction(t *testing.T) {
 	client := connectTo(t, "http://127.0.0.1:1") // no server is there
-	for _, options := range []corvo.KeyOptions{{Namespace: corvo.Ptr("")}, {QueueScope: corvo.Ptr("")}} {
-		_, err := client.Access.CreateKey(within(t), "ada", options)
+	for _, options := range []admin.KeyOptions{{Namespace: corvo.Ptr("")}, {QueueScope: corvo.Ptr("")}} {
+		_, err := admin.New(client).Access.CreateKey(within(t), "ada", options)
 		expectReason(t, err, corvo.InvalidArgument)
 	}
 }
 
 func TestInvalidArgumentsAreRejectedByName(t *testing.T) {
 	client, ctx := connectTo(t, "http://127.0.0.1:1"), within(t) // no server is there
-	_, ofState := client.Search.Page(ctx, corvo.JobFilter{States: []corvo.JobState{"failed"}}, corvo.PageOptions{})
-	_, ofEvents := client.Webhooks.Set(ctx, "https://h.example", corvo.WebhookOptions{Events: []string{"daed"}})
+	_, ofState := admin.New(client).Search.Page(ctx, admin.JobFilter{States: []corvo.JobState{"failed"}}, admin.PageOptions{})
+	_, ofEvents := admin.New(client).Webhooks.Set(ctx, "https://h.example", admin.WebhookOptions{Events: []string{"daed"}})
 	for field, err := range map[string]error{
-		"max":      client.SetConcurrency(ctx, "q", -1),
+		"max":      admin.New(client).SetConcurrency(ctx, "q", -1),
 		"priority": client.SetPriority(ctx, "job", "hgh"),
 		"state":    ofState,
 		"events":   ofEvents,
@@ -246,8 +247,8 @@ func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
 
 func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 	client, queue := connect(t)
-	must(t, client.Budgets.Set(within(t), corvo.QueueBudget(queue), corvo.Budget{PerJobUSD: corvo.Ptr(1.0)}))
-	t.Cleanup(func() { must(t, client.Budgets.Delete(context.Background(), corvo.QueueBudget(queue))) })
+	must(t, admin.New(client).Budgets.Set(within(t), admin.QueueBudget(queue), admin.Budget{PerJobUSD: corvo.Ptr(1.0)}))
+	t.Cleanup(func() { must(t, admin.New(client).Budgets.Delete(context.Background(), admin.QueueBudget(queue))) })
 	losses := make(chan error, 10)
 	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 		if e.Type == corvo.EventLeaseLost {

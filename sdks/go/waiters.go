@@ -6,6 +6,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 const (
@@ -142,13 +144,13 @@ func (ws *jobWaiters) watch(ctx context.Context) {
 
 // follow wakes waiters by events, until the context ends or there are too many.
 func (ws *jobWaiters) follow(ctx context.Context) error {
-	page, err := ws.client.Events(ctx, ListEventsOptions{Limit: 1})
+	page, err := call(ctx, ws.client, ws.client.rpc.event.ListEvents, &corvov1.ListEventsRequest{Limit: 1})
 	if err != nil {
 		return err
 	}
 	ws.setLive(ctx, true)
 	foreign, since := 0, time.Now()
-	for event, err := range ws.client.Subscribe(ctx, EventFilter{Types: endEvents, After: page.Newest}) {
+	for event, err := range ws.client.Subscribe(ctx, EventFilter{Types: endEvents, After: page.LastSeq}) {
 		if err != nil {
 			return err
 		}

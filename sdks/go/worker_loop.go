@@ -14,6 +14,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -124,7 +125,7 @@ func (w *Worker) takeAcks() []pendingAck {
 
 func (w *Worker) ackFrame(acks []pendingAck) *frame {
 	f := newFrame()
-	f.WorkerId, f.Acks = w.o.workerID, mapList(acks, pendingAck.wire)
+	f.WorkerId, f.Acks = w.o.workerID, convert.MapList(acks, pendingAck.wire)
 	return f
 }
 

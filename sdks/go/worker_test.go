@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 type resize struct {
@@ -369,7 +370,7 @@ func TestAStepCompletesTheJobAndEnqueuesItsChildren(t *testing.T) {
 	must(t, err)
 	job, err := client.Finished(within(t), added.ID)
 	must(t, err)
-	children, err := caughtUp(t, client).Batches.Children(within(t), added.ID, corvo.ChildrenOptions{})
+	children, err := admin.New(caughtUp(t, client)).Batches.Children(within(t), added.ID, admin.ChildrenOptions{})
 	must(t, err)
 	if string(job.Result) != "3" || children.Total != 3 {
 		t.Fatal(job, children)

@@ -21,7 +21,7 @@ await build({ ...options, entryPoints: [`${dist}/heartbeat-thread.js`], minify: 
 
 // The entries share their classes, so what they have in common is in files of its own. package.json names them for Node only.
 for (const name of readdirSync(dist)) if (name.startsWith("shared-")) rmSync(`${dist}/${name}`);
-const entries = ["index", "without-server", "web", "where"];
+const entries = ["index", "admin", "without-server", "web", "where"];
 await build({
   ...options,
   entryPoints: entries.map((name) => `${dist}/${name}.js`),

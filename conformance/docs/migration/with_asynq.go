@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 	"github.com/hibiken/asynq"
 	"github.com/redis/go-redis/v9"
 )
@@ -289,10 +290,10 @@ func (c *Case) CheckStates() {
 	must(c.client.Retry(ctx, jobID))
 	c.reach(taskID, jobID, "archived dead")
 
-	same(must(c.inspector.GetQueueInfo("default")).Archived, must(c.client.Queue(ctx, "q")).Dead, 1)
+	same(must(c.inspector.GetQueueInfo("default")).Archived, must(admin.New(c.client).Queue(ctx, "q")).Dead, 1)
 	same(must(c.inspector.ListArchivedTasks("default"))[0].ID, taskID)
 	becomes(func() (id any) {
-		for job, err := range c.client.Search.Jobs(ctx, corvo.JobFilter{States: []corvo.JobState{corvo.StateDead}}) {
+		for job, err := range admin.New(c.client).Search.Jobs(ctx, admin.JobFilter{States: []corvo.JobState{corvo.StateDead}}) {
 			id = must(job, err).ID
 		}
 		return id
@@ -411,7 +412,7 @@ func (c *Case) CheckResults() {
 	taskID := c.addTask("", asynq.Retention(day))
 	c.reach(taskID, jobID, "completed completed")
 	same(string(c.task(taskID).Result), string(c.job(jobID).Result), 7)
-	ok(c.client.SetRetention(ctx, "q", corvo.SetRetentionOptions{Completed: corvo.Ptr(day)}))
+	ok(admin.New(c.client).SetRetention(ctx, "q", admin.SetRetentionOptions{Completed: corvo.Ptr(day)}))
 	c.advance(time.Hour)
 	becomes(func() any { return errors.Is(errorOf(c.client.Job(ctx, jobID)), corvo.NotFound) }, true)
 }
@@ -512,8 +513,8 @@ func (c *Case) CheckEnqueuingInHandlers() {
 		return errBroken
 	})
 	c.reach(c.addTask("", asynq.MaxRetry(2)), c.addJob("", corvo.WithBackoff(corvo.NoBackoff)), "archived dead")
-	same(len(must(c.inspector.ListPendingTasks("receipts"))), must(c.client.Queue(ctx, "plain")).Pending, 3)
-	same(must(c.client.Queue(ctx, "once")).Pending, 1)
+	same(len(must(c.inspector.ListPendingTasks("receipts"))), must(admin.New(c.client).Queue(ctx, "plain")).Pending, 3)
+	same(must(admin.New(c.client).Queue(ctx, "once")).Pending, 1)
 }
 
 // Row: `ProcessIn`
@@ -530,9 +531,9 @@ func (c *Case) CheckPause() {
 	ok(c.inspector.PauseQueue("default"))
 	c.serve(asynq.Config{Queues: map[string]int{"default": 2, "low": 1}, StrictPriority: true}, c.noteTask)
 	c.addJob("paused")
-	ok(c.client.PauseQueue(ctx, "q"))
+	ok(admin.New(c.client).PauseQueue(ctx, "q"))
 	same([]any{c.noted(1), c.take()}, "[[other] []]")
-	ok(errors.Join(c.inspector.UnpauseQueue("default"), c.client.ResumeQueue(ctx, "q")))
+	ok(errors.Join(c.inspector.UnpauseQueue("default"), admin.New(c.client).ResumeQueue(ctx, "q")))
 	same(c.noted(1), c.take(), "[paused]")
 }
 
@@ -660,7 +661,7 @@ func (c *Case) CheckForwardingKeepsUniqueness() {
 		becomes(func() any { return c.task(taskID).State }, "completed")
 	}
 	same(must(c.client.Enqueue(ctx, SyncAccount{"acme"})).Duplicate, true)
-	same(must(c.client.Queue(ctx, "accounts.sync")).Pending, 1) // The key comes from SyncAccount.Defaults.
+	same(must(admin.New(c.client).Queue(ctx, "accounts.sync")).Pending, 1) // The key comes from SyncAccount.Defaults.
 }
 
 // Row: none

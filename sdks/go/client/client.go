@@ -224,14 +224,14 @@ type HeartbeatResult struct {
 // Heartbeat extends the leases of jobs.
 func (c *Client) Heartbeat(jobs map[string]HeartbeatJob) (*HeartbeatResult, error) {
 	return do(c, func(ctx context.Context) (*HeartbeatResult, error) {
-		beats := make(map[string]corvo.Beat, len(jobs))
+		beats := make(map[string]corvo.Heartbeat, len(jobs))
 		for id, job := range jobs {
-			beats[id] = corvo.Beat{Progress: job.Progress, Checkpoint: job.Checkpoint}
+			beats[id] = corvo.Heartbeat{Progress: job.Progress, Checkpoint: job.Checkpoint}
 		}
-		beaten, err := c.c.Heartbeat(ctx, beats)
+		results, err := c.c.Heartbeat(ctx, beats)
 		result := new(HeartbeatResult)
-		for _, id := range slices.Sorted(maps.Keys(beaten)) {
-			if beaten[id].Lost {
+		for _, id := range slices.Sorted(maps.Keys(results)) {
+			if results[id].Lost {
 				result.Canceled = append(result.Canceled, id)
 			} else {
 				result.Acked = append(result.Acked, id)

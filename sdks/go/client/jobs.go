@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 // Job has everything about a job. Times are texts in RFC 3339.
@@ -88,8 +89,8 @@ type SearchFilter struct {
 	Limit int `json:"limit,omitempty"`
 }
 
-func (f SearchFilter) filter() corvo.JobFilter {
-	filter := corvo.JobFilter{
+func (f SearchFilter) filter() admin.JobFilter {
+	filter := admin.JobFilter{
 		Queue: nilIfEmpty(f.Queue), Priority: nilIfEmpty(corvo.Priority(f.Priority)), Tags: f.Tags,
 		PayloadContains: nilIfEmpty(f.PayloadContains),
 	}
@@ -124,10 +125,10 @@ func (c *Client) Search(filter SearchFilter) (*SearchResult, error) {
 		}
 		result := new(SearchResult)
 		var err error
-		if result.Total, _, err = c.c.Search.Count(ctx, filter.filter()); err != nil {
+		if result.Total, _, err = c.admin().Search.Count(ctx, filter.filter()); err != nil {
 			return nil, err
 		}
-		for job, err := range c.c.Search.Jobs(ctx, filter.filter()) {
+		for job, err := range c.admin().Search.Jobs(ctx, filter.filter()) {
 			if err != nil {
 				return nil, err
 			}
@@ -148,7 +149,7 @@ func (c *Client) Search(filter SearchFilter) (*SearchResult, error) {
 // ListQueues returns the queues with their counters, as JSON.
 func (c *Client) ListQueues() (json.RawMessage, error) {
 	return do(c, func(ctx context.Context) (json.RawMessage, error) {
-		queues, err := c.c.Queues(ctx)
+		queues, err := c.admin().Queues(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -166,12 +167,12 @@ func (c *Client) ListQueues() (json.RawMessage, error) {
 
 // PauseQueue stops handing out jobs of a queue.
 func (c *Client) PauseQueue(name string) error {
-	return doNothing(c, func(ctx context.Context) error { return c.c.PauseQueue(ctx, name) })
+	return doNothing(c, func(ctx context.Context) error { return c.admin().PauseQueue(ctx, name) })
 }
 
 // ResumeQueue hands out jobs of a queue again.
 func (c *Client) ResumeQueue(name string) error {
-	return doNothing(c, func(ctx context.Context) error { return c.c.ResumeQueue(ctx, name) })
+	return doNothing(c, func(ctx context.Context) error { return c.admin().ResumeQueue(ctx, name) })
 }
 
 // RetryJob runs a job again.
@@ -219,7 +220,7 @@ type BulkResult struct {
 // Bulk does an action on many jobs.
 func (c *Client) Bulk(request BulkRequest) (*BulkResult, error) {
 	return do(c, func(ctx context.Context) (*BulkResult, error) {
-		target := corvo.BulkTarget{
+		target := admin.BulkTarget{
 			JobIDs: request.JobIDs, MoveTo: request.MoveToQueue, Priority: corvo.Priority(request.Priority),
 			Background: request.Async,
 		}
@@ -229,15 +230,15 @@ func (c *Client) Bulk(request BulkRequest) (*BulkResult, error) {
 				target.JobIDs = nil // Corvo 0.3 uses the filter if there are no IDs.
 			}
 		}
-		done, err := c.c.Search.Bulk(ctx, corvo.BulkAction(request.Action), target)
+		done, err := c.admin().Search.Bulk(ctx, admin.BulkAction(request.Action), target)
 		return &BulkResult{done.Affected, done.TaskID}, err
 	})
 }
 
 // BulkStatus returns the progress of an action in the background.
-func (c *Client) BulkStatus(id string) (*corvo.BulkTask, error) {
-	return do(c, func(ctx context.Context) (*corvo.BulkTask, error) {
-		task, err := c.c.Search.Task(ctx, id)
+func (c *Client) BulkStatus(id string) (*admin.BulkTask, error) {
+	return do(c, func(ctx context.Context) (*admin.BulkTask, error) {
+		task, err := c.admin().Search.Task(ctx, id)
 		return &task, err
 	})
 }
@@ -251,7 +252,7 @@ type ServerInfo struct {
 // GetServerInfo returns the versions of the server.
 func (c *Client) GetServerInfo() (*ServerInfo, error) {
 	return do(c, func(ctx context.Context) (*ServerInfo, error) {
-		info, err := c.c.ServerInfo(ctx)
+		info, err := c.admin().ServerInfo(ctx)
 		return &ServerInfo{info.ServerVersion, info.APIVersion}, err
 	})
 }
@@ -298,3 +299,5 @@ func (c *Client) Subscribe(ctx context.Context, options SubscribeOptions) (<-cha
 	}()
 	return events, nil
 }
+
+func (c *Client) admin() *admin.Client { return admin.New(c.c) }

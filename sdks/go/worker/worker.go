@@ -148,13 +148,13 @@ func (c *Client) Heartbeat(ctx context.Context, jobIDs ...string) (map[string]st
 	if c.err != nil {
 		return nil, c.err
 	}
-	beats := make(map[string]corvo.Beat, len(jobIDs))
+	beats := make(map[string]corvo.Heartbeat, len(jobIDs))
 	for _, id := range jobIDs {
-		beats[id] = corvo.Beat{}
+		beats[id] = corvo.Heartbeat{}
 	}
-	beaten, err := c.c.Heartbeat(ctx, beats)
-	status := make(map[string]string, len(beaten))
-	for id, one := range beaten {
+	results, err := c.c.Heartbeat(ctx, beats)
+	status := make(map[string]string, len(results))
+	for id, one := range results {
 		status[id] = "ok"
 		if one.Lost {
 			status[id] = "cancel"

@@ -9,7 +9,11 @@ type Request = Parameters<Model["doGenerate"]>[0];
 type Response = Awaited<ReturnType<Model["doGenerate"]>>;
 type Part = Awaited<ReturnType<Model["doStream"]>>["stream"] extends ReadableStream<infer Item> ? Item : never;
 
-/** The AI SDK acts on these parts, so it gets them and everything after them only when the response is stored. */
+/**
+ * Whether a part of a model's stream must wait until the whole response is stored. A tool call makes the AI SDK run the
+ * tool, and `finish` lets it go on to the next model call. Neither may happen for a response that a crash could still
+ * lose. The parts that follow such a part wait too, so that the stream keeps its order.
+ */
 const isHeldBack = (part: Part): boolean =>
   part.type === "tool-call" ? !part.providerExecuted : part.type === "finish";
 

@@ -4,7 +4,7 @@
 import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
-import { Access, Batches, Budgets } from "./admin.js";
+import { Access, Batches, Budgets } from "./call-groups.js";
 import { ClientBase } from "./calls.gen.js";
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { checkedInteger, checkedList, checkedText, checkedType, checkedWord, notEmpty } from "./conversions.js";

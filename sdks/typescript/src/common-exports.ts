@@ -1,12 +1,16 @@
 // The exports that the entry points for Node and for browsers have in common.
-export type { Access, Batches, BudgetLimits, BudgetOptions, BudgetScope, Budgets, CallerIdentity } from "./admin.js";
+
+// With this import, the compiler can name an administrative type in the declarations that it writes for an application.
+import "./admin.js";
+
 export type { IterationOptions, Usage } from "./agent.js";
-export type { Agents, Limits, Webhooks } from "./calls.gen.js";
-export * from "./client.js";
+export type { Batches } from "./call-groups.js";
+export { CorvoClient } from "./client.js";
 export * from "./client-options.js";
 export type { CommitOptions, Committed } from "./commit.js";
 export { CorvoError, type ErrorFacts } from "./errors.js";
-export { FetchedJob, type HeartbeatAnswer, type WorkerFacts, type WorkerOrder } from "./fetched-job.js";
+export type * from "./everyday-types.gen.js";
+export { FetchedJob, type HeartbeatResult, type WorkerFacts, type WorkerOrder } from "./fetched-job.js";
 export type { FlowOptions, LimitUseOptions, SequenceOptions } from "./flow.js";
 export {
   type CollectingJobDefinition,
@@ -27,6 +31,4 @@ export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } f
 export type { Backoff } from "./retry.js";
 export type { JobSchedule, ScheduleOptions, Schedules } from "./schedules.js";
 export type { StandardSchema } from "./schema.js";
-export type { BulkOptions, PageOptions, Search } from "./search.js";
-export type * from "./types.gen.js";
 export type { FailedStatus, Heartbeat, JobToAdd, ReleaseOptions } from "./work-calls.js";

@@ -139,7 +139,7 @@ export interface WorkerFacts {
 }
 
 /** The server's response to a heartbeat. */
-export interface HeartbeatAnswer {
+export interface HeartbeatResult {
   /**
    * The status of each job, by ID. `cancel` means that the worker no longer has the job. `leaseExpiresAt` is by the
    * server's clock.
@@ -148,7 +148,7 @@ export interface HeartbeatAnswer {
   order: WorkerOrder;
 }
 
-export function heartbeatAnswer({ jobs, order }: WireHeartbeat): HeartbeatAnswer {
+export function heartbeatResult({ jobs, order }: WireHeartbeat): HeartbeatResult {
   const said = Object.entries(jobs).map(([id, job]) => {
     const status: "ok" | "cancel" = job.status === "ok" ? "ok" : "cancel";
     const leaseExpiresAt = job.leaseExpiresAt && timestampDate(job.leaseExpiresAt);

@@ -5,7 +5,7 @@ import type { Server } from "node:http";
 import { type MessagePort, parentPort } from "node:worker_threads";
 import { createClient } from "@connectrpc/connect";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type HeartbeatAnswer, heartbeatAnswer, type WorkerFacts } from "./fetched-job.js";
+import { type HeartbeatResult, heartbeatResult, type WorkerFacts } from "./fetched-job.js";
 import { type HealthAddress, serveHealth, WorkerCounters } from "./health.js";
 import { heartbeats, type Lease } from "./heartbeats.js";
 import { LoopWatch } from "./loop-watch.js";
@@ -38,7 +38,7 @@ export interface ToThread {
 export type FromThread =
   | { readonly type: "ready" }
   | { readonly type: "refused"; readonly message: string }
-  | { readonly type: "answer"; readonly answer: HeartbeatAnswer; readonly leases: readonly Lease[] }
+  | { readonly type: "answer"; readonly answer: HeartbeatResult; readonly leases: readonly Lease[] }
   | { readonly type: "failed"; readonly message: string; readonly code: string; readonly reason: string }
   | { readonly type: "blocked"; readonly ids: readonly string[]; readonly sinceMs: number };
 
@@ -129,7 +129,7 @@ async function serve(port: MessagePort, order: ThreadSettings) {
       };
       const beat = ({ timeoutMs }: { timeoutMs: number }) =>
         rpc.heartbeat({ jobs, worker: facts }, { timeoutMs: Math.min(timeoutMs, tryMs) });
-      return heartbeatAnswer(await repeat(beat, policy));
+      return heartbeatResult(await repeat(beat, policy));
     },
     answered: (answer, leases) => {
       counters.set("answeredAtMs", Date.now());

@@ -1,6 +1,6 @@
 // The loop that renews a worker's leases at regular intervals.
 import { type CorvoError, toCorvoError } from "./errors.js";
-import type { HeartbeatAnswer } from "./fetched-job.js";
+import type { HeartbeatResult } from "./fetched-job.js";
 import { pause } from "./retry.js";
 
 /** Heartbeats are split into calls of this size, so that one call does not delay others on a busy server. */
@@ -14,13 +14,13 @@ export interface Lease {
 export interface HeartbeatOptions {
   /** Returns the leases to renew, or undefined to skip this heartbeat. */
   readonly leases: () => readonly Lease[] | undefined;
-  readonly send: (leases: readonly Lease[]) => Promise<HeartbeatAnswer>;
+  readonly send: (leases: readonly Lease[]) => Promise<HeartbeatResult>;
   /** True if the worker has an ID. It then sends heartbeats even without jobs, so that the server lists it. */
   readonly named: boolean;
   readonly intervalMs: number;
   readonly signal: AbortSignal;
   /** `leases` are those of the request. A job may have been fetched again since then, with a new fencing token. */
-  readonly answered: (answer: HeartbeatAnswer, leases: readonly Lease[]) => void;
+  readonly answered: (answer: HeartbeatResult, leases: readonly Lease[]) => void;
   readonly failed: (error: CorvoError) => void;
 }
 

@@ -8,7 +8,7 @@ import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CorvoClient } from "./client.js";
 import type { Delivery } from "./delivery.js";
 import { CorvoError } from "./errors.js";
-import type { HeartbeatAnswer, WorkerFacts, WorkerOrder } from "./fetched-job.js";
+import type { HeartbeatResult, WorkerFacts, WorkerOrder } from "./fetched-job.js";
 import type { HealthAddress, WorkerCounters } from "./health.js";
 import type { FromThread, ThreadSettings, ToThread } from "./heartbeat-thread.js";
 import { heartbeats, type Lease } from "./heartbeats.js";
@@ -153,13 +153,13 @@ export class LeaseKeeper {
     await closed;
   }
 
-  private answered(answer: HeartbeatAnswer, leases: readonly Lease[]): void {
+  private answered(answer: HeartbeatResult, leases: readonly Lease[]): void {
     this.counters.set("answeredAtMs", Date.now());
     this.listener.ordered(answer.order);
     this.applyAnswer(answer, leases);
   }
 
-  private applyAnswer({ jobs }: HeartbeatAnswer, leases: readonly Lease[]): void {
+  private applyAnswer({ jobs }: HeartbeatResult, leases: readonly Lease[]): void {
     for (const { id, fence } of leases) {
       const delivery = this.leases.get(id);
       if (delivery?.job.fence === fence) delivery.renewed(jobs.get(id));

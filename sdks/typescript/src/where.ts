@@ -1,4 +1,5 @@
-// Parses search conditions that people type, such as `age>1d`, into a job filter.
+// Parses search conditions that people type, such as `age>1d`, into a job filter. This is the entry point
+// `@corvo/sdk/where`, which also has other helpers that the CLI and the dashboard share. The published package leaves it out.
 import { parseDurationMs, parsePeriodMs, periodText } from "./duration.js";
 import { closest } from "./similar.js";
 

@@ -7,7 +7,7 @@ import { type CommitOptions, type Committed, commitRequest } from "./commit.js";
 import { Connection } from "./connection.js";
 import { checkedDelayMs, checkedQueue } from "./conversions.js";
 import { CorvoError, toCorvoError } from "./errors.js";
-import { FetchedJob, type HeartbeatAnswer, heartbeatAnswer, type WorkerFacts } from "./fetched-job.js";
+import { FetchedJob, type HeartbeatResult, heartbeatResult, type WorkerFacts } from "./fetched-job.js";
 import type { FollowUp, JobDefinition } from "./job.js";
 import { type EnqueueOptions, enqueueOptionNames, enqueueRequest } from "./job-options.js";
 import { jsonText, objectText } from "./json.js";
@@ -345,7 +345,7 @@ export class WorkCalls extends Connection {
   async beat(
     jobs: ReadonlyMap<string, Heartbeat>,
     options: CallOptions & { worker?: WorkerFacts },
-  ): Promise<HeartbeatAnswer> {
+  ): Promise<HeartbeatResult> {
     const updates = [...jobs].map(([id, { progress, checkpoint, fence, leaseSeconds }]) => {
       return [
         id,
@@ -357,10 +357,10 @@ export class WorkCalls extends Connection {
         },
       ] as const;
     });
-    const all: HeartbeatAnswer = { jobs: new Map(), order: "" };
+    const all: HeartbeatResult = { jobs: new Map(), order: "" };
     for (const some of split(updates, updates.map(bytesAtMost), heartbeatsPerCall, messageBytesMax / 2)) {
       const request = { jobs: Object.fromEntries(some), worker: options.worker };
-      const answer = heartbeatAnswer(await this.repeat(options, (o) => this.rpc.worker.heartbeat(request, o)));
+      const answer = heartbeatResult(await this.repeat(options, (o) => this.rpc.worker.heartbeat(request, o)));
       for (const [id, job] of answer.jobs) all.jobs.set(id, job);
       all.order = answer.order;
     }
@@ -402,9 +402,9 @@ export interface ReleaseOptions extends LeaseOptions, LimitReportOptions {
   reason?: string;
   /** True counts the attempt, and puts the job at the end of its priority. Default false. */
   countAttempt?: boolean;
-  /** True says that the job was fetched ahead and never started, so its count of `releases` does not rise. Default false. */
+  /** @internal True says that the job was fetched ahead and never started, so its count of `releases` does not rise. Default false. */
   unstarted?: boolean;
-  /** True says that no step's function was cut short, so none has to fail or run again. Default false. */
+  /** @internal True says that no step's function was cut short, so none has to fail or run again. Default false. */
   betweenSteps?: boolean;
 }
 

@@ -1,12 +1,13 @@
 // How each kind of proto field appears in the SDKs. For each language, a codec has the native type, the expression that
 // decodes the wire value, and the expression that encodes the native value. In an expression, `$` stands for the value
 // and `NAME` for its quoted name, and a missing expression leaves the value unchanged. The functions that the
-// expressions call are in conversions.ts, conversions.go and conversions.py of the SDKs.
+// expressions call are in conversions.ts, internal/convert and conversions.py of the SDKs. A codec of a named type also
+// has its `typeName`.
 import { ScalarType } from "@bufbuild/protobuf";
 
 const string = { ts: ["string"], go: ["string"], py: ["str"] };
 const bool = { ts: ["boolean"], go: ["bool"], py: ["bool"] };
-const int32 = { ts: ["number"], go: ["int", "int($)", "check.int32(NAME, $)"], py: ["int"] };
+const int32 = { ts: ["number"], go: ["int", "int($)", "check.Int32(NAME, $)"], py: ["int"] };
 const int64 = { ts: ["number", "Number($)", "BigInt($)"], go: ["int64"], py: ["int"] };
 const scalars = {
   [ScalarType.STRING]: string,
@@ -14,13 +15,13 @@ const scalars = {
   [ScalarType.BYTES]: { ts: ["Uint8Array"], go: ["[]byte"], py: ["bytes"] },
   [ScalarType.DOUBLE]: { ts: ["number"], go: ["float64"], py: ["float"] },
   [ScalarType.INT32]: int32,
-  [ScalarType.UINT32]: { ...int32, go: ["int", "int($)", "check.uint32(NAME, $)"] },
+  [ScalarType.UINT32]: { ...int32, go: ["int", "int($)", "check.Uint32(NAME, $)"] },
   [ScalarType.INT64]: int64,
   [ScalarType.UINT64]: { ...int64, go: ["uint64"] },
 };
 const timestamp = {
   ts: ["Date", "timestampDate($)", "timestampFromDate(convert.validDate(NAME, $))"],
-  go: ["time.Time", "timeOf($)", "timestampOf($)"],
+  go: ["time.Time", "convert.TimeOf($)", "convert.TimestampOf($)"],
   py: ["datetime", "$.ToDatetime(UTC)", "convert.timestamp(NAME, $)"],
 };
 
@@ -31,7 +32,7 @@ const jobRef = { ts: ["JobRef", "$", "jobRefText($)"], go: ["string"], py: ["Job
 const conversions = {
   TIME_TEXT: {
     ts: ["Date", "new Date($)", "convert.validDate(NAME, $).toISOString()"],
-    go: ["time.Time", "parseTime($)", "timeText($)"],
+    go: ["time.Time", "convert.ParseTime($)", "convert.TimeText($)"],
     py: ["datetime", "datetime.fromisoformat($)", "convert.moment(NAME, $).isoformat()"],
   },
   UNIX_NANOSECONDS: {
@@ -41,28 +42,29 @@ const conversions = {
   },
   DECIMAL_TEXT: {
     ts: ["number", "Number($)", "String($)"],
-    go: ["uint64", "parseDecimal($)", "decimalText($)"],
+    go: ["uint64", "convert.ParseDecimal($)", "convert.DecimalText($)"],
     py: ["int", "int($ or 0)", "str($)"],
   },
   JSON_LIST: {
     ts: ["string[]", "convert.parseJson($, []) as string[]"],
-    go: ["[]string", "parseList($)"],
+    go: ["[]string", "convert.ParseList($)"],
     py: ["list[str]", "convert.parsed($, [])"],
   },
   PRIORITY_NUMBER: {
+    typeName: "Priority",
     ts: ["Priority", "convert.priorityName($)"],
-    go: ["Priority", "priorityName($)"],
+    go: ["Priority", "Priority(convert.PriorityName($))"],
     py: ["Priority", "convert.priority_name($)"],
   },
   QUEUE_NAME: {
     ts: ["string", "$", "convert.checkedQueue($)"],
-    go: ["string", "$", "check.queue($)"],
+    go: ["string", "$", "check.Queue($)"],
     py: ["str", "$", "convert.queue_name($)"],
   },
   NEGATED: { ts: ["boolean", "!$"], go: ["bool", "!$"], py: ["bool", "not $"] },
   POLICY_TAGS: {
     ts: ["Record<string, string>", "convert.policyTags(message)", "jsonText($, NAME)"],
-    go: ["map[string]string", "policyTags(message)", "check.stringMap(NAME, $)"],
+    go: ["map[string]string", "convert.PolicyTags(message)", "check.StringMap(NAME, $)"],
     py: ["dict[str, str]", "convert.policy_tags(message)", "convert.object_json($, NAME)", "Mapping[str, str]"],
   },
   AT_LEAST_ONE: { ts: ["number", "$ || 1"], go: ["int", "max(1, int($))"], py: ["int", "$ or 1"] },
@@ -79,7 +81,7 @@ export function codecFor(field, rules, sdk, { typeName, format, conversion }) {
   if (conversion in conversions) return { ...conversions[conversion], isConverted: true };
   if (rules.jsonText || conversion === "JSON") return json(rules.jsonObject || field.name.startsWith("tags"));
   if (["TIME", "DATE_OR_TIME"].includes(format)) return { ...conversions.TIME_TEXT, isConverted: true };
-  if (format === "PERIOD") return { ...string, go: ["time.Duration", "$", "periodText($)"] };
+  if (format === "PERIOD") return { ...string, go: ["time.Duration", "$", "convert.PeriodText($)"] };
   if (sdk.max > 0) return pageSize(sdk.max, field.scalar === ScalarType.STRING);
   const scalar = scalars[field.scalar];
   if (!scalar) throw new Error(`The SDKs have no codec for ${field}. Add it to tools/protogen/sdk/codecs.mjs.`);
@@ -92,6 +94,7 @@ function message(name) {
   const snake = name.replace(/(?<=.)[A-Z]/g, "_$&").toLowerCase();
   return {
     isMessage: true,
+    typeName: name,
     ts: [typescriptName(name), `decode${name}($)`, `encode${name}($)`],
     go: [name, `decode${name}($)`, `encode${name}(check, $)`],
     py: [name, `decode_${snake}($)`, `encode_${snake}($)`],
@@ -106,6 +109,7 @@ function enumeration({ name, file, sharedPrefix }, typeName) {
   const prefix = sharedPrefix.toUpperCase();
   const [ts, go, py] = enumsWithDefault.has(name) ? ["$ || 1", "max($, 1)", "$ or 1"] : ["$", "$", "$"];
   return {
+    typeName,
     ts: [
       typeName,
       `convert.enumWord(${module}Pb.${name}Schema, ${ts}) as ${typeName}`,
@@ -113,8 +117,8 @@ function enumeration({ name, file, sharedPrefix }, typeName) {
     ],
     go: [
       typeName,
-      `${typeName}(enumWord("${prefix}", ${go}))`,
-      `corvov1.${name}(check.enum(NAME, "${prefix}", corvov1.${name}_value, string($)))`,
+      `${typeName}(convert.EnumWord("${prefix}", ${go}))`,
+      `corvov1.${name}(check.Enum(NAME, "${prefix}", corvov1.${name}_value, string($)))`,
     ],
     py: [typeName, `convert.enum_word(${module}_pb2.${name}, "${prefix}", ${py})`, `"${prefix}" + $.upper()`],
   };
@@ -128,6 +132,7 @@ function words(type, list) {
   const literals = quoted.filter((word) => word !== '""');
   const py = [type, literals.length > 0 && `Literal[${literals.join(", ")}]`].filter(Boolean).join(" | ");
   return {
+    typeName: type,
     ts: [ts, `$ as ${ts}`],
     go: type ? [type, `${type}($)`, "string($)"] : ["string"],
     py: [py, "convert.word($)"],
@@ -140,7 +145,7 @@ function json(isObject) {
     isJson: true,
     isObject,
     ts: [isObject ? "Record<string, unknown>" : "unknown", "$", "jsonText($, NAME)"],
-    go: ["json.RawMessage", "rawJSON($)", "check.json(NAME, $)", "any"],
+    go: ["json.RawMessage", "convert.RawJSON($)", "check.JSON(NAME, $)", "any"],
     py: [isObject ? "dict[str, Any]" : "Any", "$", "convert.optional_json($, NAME)"],
   };
 }
@@ -151,7 +156,11 @@ function duration(scalar, unit, wireType) {
   return {
     isDuration: true,
     ts: scalar.ts,
-    go: ["time.Duration", `time.Duration($) * time.${goUnit}`, `durationIn[${type}](check, NAME, $, time.${goUnit})`],
+    go: [
+      "time.Duration",
+      `time.Duration($) * time.${goUnit}`,
+      `convert.DurationIn[${type}](check, NAME, $, time.${goUnit})`,
+    ],
     py: ["float", `$ / ${perSecond}`, `convert.duration_in(NAME, $, ${perSecond})`, "Duration"],
   };
 }
@@ -162,7 +171,7 @@ function pageSize(max, isText) {
   return {
     isPageSize: true,
     ts: ["number", "$", wrap("String", `convert.checkedLimit(NAME, $, ${max})`)],
-    go: ["int", "$", wrap("decimalText", `check.limit(NAME, $, ${max})`)],
+    go: ["int", "$", wrap("convert.DecimalText", `check.Limit(NAME, $, ${max})`)],
     py: ["int", "$", wrap("str", `convert.whole(NAME, $, 1, ${max})`)],
   };
 }
@@ -176,7 +185,7 @@ export function checksFor(field, rules, codec, allowed) {
     const list = allowed.map((word) => `"${word}"`).join(", ");
     return {
       ts: `convert.checkedWord(NAME, $, [${list}])`,
-      go: `checkedWord(check, NAME, $, ${list})`,
+      go: `convert.CheckedWord(check, NAME, $, ${list})`,
       py: `convert.one_of(NAME, $, [${list}])`,
     };
   }

@@ -1,5 +1,7 @@
-// Prints the Go SDK's administrative calls with their types. The output is already what gofmt would write, so that
-// generating it needs no Go toolchain: blank lines separate the fields of a struct, which therefore need no alignment.
+// Prints the Go SDK's generated calls with their types: the everyday ones in package corvo, and the others in package
+// admin. The output is already what gofmt would write, so that generating it needs no Go toolchain: blank lines separate
+// the fields of a struct, which therefore need no alignment.
+import { splitByAudience } from "./audience.mjs";
 import { apply } from "./codecs.mjs";
 import { camel, documenter, pascal, withoutUnit } from "./model.mjs";
 
@@ -18,9 +20,80 @@ const emptyConditionsNote = `//
 // Set the pointer fields with [Ptr]. A field that is nil or false, or has the zero time, restricts nothing. A string,
 // slice or map that is empty but not nil is rejected with [InvalidArgument].`;
 
+const clientDoc = `// Client offers the administrative calls of a Corvo server or cluster. Create one with [New]. It is safe for concurrent
+// use. It retries failed requests like a [corvo.Client], and returns a [*corvo.Error] when a call finally fails.`;
+
 export function goFiles(model) {
+  const { everyday, administrative } = splitByAudience(model);
+  const groups = administrative.groups.slice(1);
+  const client = [
+    clientDoc,
+    "type Client struct {",
+    groups.map(({ name, doc }) => [
+      documenter(model, {})({ doc: startingWith(pascal(name), doc) }, "\t// "),
+      `\t${pascal(name)} *${pascal(name)}\n`,
+    ]),
+    "\tconnection\n}\n",
+  ];
+  const sharedNames = [...everyday.types, ...everyday.wordTypes].map(({ name }) => name);
+  const admin = [client, packageCode(administrative, model)];
+  return {
+    "sdks/go/calls.gen.go": file("corvo", packageCode(everyday, model)),
+    "sdks/go/admin/calls.gen.go": file(
+      "admin",
+      qualified(admin, [...sharedNames, "Ptr", "CallOption", "InvalidArgument"]),
+    ),
+  };
+}
+
+/** The packages that generated code may use, in the two blocks of an import declaration. */
+const packages = [
+  ["context", "encoding/json", "iter", "time"],
+  [
+    "connectrpc.com/connect",
+    "corvo.dev/corvo",
+    "corvo.dev/corvo/gen/go/corvo/v1",
+    "corvo.dev/corvo/gen/go/corvo/v1/corvov1connect",
+    "corvo.dev/corvo/internal/convert",
+  ],
+];
+
+const linesOf = (code) =>
+  code.flat(Number.POSITIVE_INFINITY).flatMap((text) => (text === false ? [] : (text?.split("\n") ?? [])));
+const isComment = (line) => /^\s*\/\//.test(line);
+
+function file(name, code) {
+  const statements = linesOf(code)
+    .filter((line) => !isComment(line))
+    .join("\n");
+  const importLine = (path) => {
+    const alias = path.endsWith("/v1") ? "corvov1" : "";
+    const isUsed = new RegExp(`\\b${alias || path.split("/").at(-1)}\\.[A-Z]`).test(statements);
+    return isUsed ? [`\t${alias && `${alias} `}"${path}"`] : [];
+  };
+  const imports = packages.map((block) => block.flatMap(importLine).join("\n")).join("\n\n");
+  return [`package ${name}\n`, `import (\n${imports}\n)\n`, linesOf(code).map(withLongLiteralBroken)];
+}
+
+/** gofmt leaves a function literal on one line only if it has at most 100 characters. */
+function withLongLiteralBroken(line) {
+  const [indent] = /^\t*/.exec(line);
+  return line.replace(/(func\(item [^{]*) \{ (return .*) \}/, (literal, head, body) =>
+    literal.length > 100 ? `${head} {\n${indent}\t${body}\n${indent}}` : literal,
+  );
+}
+
+/** Puts `corvo.` before these names, in code and in the links of comments. The name of a field or method stays as it is. */
+function qualified(code, names) {
+  const inCode = new RegExp(`(?<![\\w"]|[^.]\\.|^\\t|^func \\([^)]*\\) )(${names.join("|")})\\b`, "g");
+  const inComment = new RegExp(`(?<=\\[)(${names.join("|")})(?=\\])`, "g");
+  return linesOf(code).map((line) => line.replace(isComment(line) ? inComment : inCode, "corvo.$1"));
+}
+
+/** Prints the calls and types of one audience. Comments can refer to any call of the whole model. */
+function packageCode(model, wholeModel) {
   const callName = ({ path }) => path.split(".").map(exported).join(".");
-  const document = documenter(model, { valueName, callName, durationUnit: "" });
+  const document = documenter(wholeModel, { valueName, callName, durationUnit: "" });
   const doc = (name, subject, indent, siblings) =>
     document({ ...subject, doc: startingWith(name, subject.goDisabledDoc || subject.doc) }, `${indent}// `, siblings);
   const struct = (name, values, isInput) => [
@@ -33,22 +106,15 @@ export function goFiles(model) {
     "}\n",
   ];
   const groups = model.groups.slice(1);
-  const code = [
-    "package corvo\n",
-    'import (\n\t"context"\n\t"encoding/json"\n\t"iter"\n\t"time"\n\n\t"connectrpc.com/connect"',
-    '\tcorvov1 "corvo.dev/corvo/gen/go/corvo/v1"\n\t"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"\n)\n',
+  return [
     "// stubs holds the Connect client of each service.\ntype stubs struct {",
     model.services.map((service) => `\t${stubName(service)} corvov1connect.${service.name}Client`).join("\n\n"),
     "}\n\nfunc newStubs(client connect.HTTPClient, url string, options ...connect.ClientOption) (s stubs) {",
     model.services.map((one) => `\ts.${stubName(one)} = corvov1connect.New${one.name}Client(client, url, options...)`),
     "\treturn s\n}\n",
-    "// CallGroups holds the groups of calls that a [Client] offers, such as client.Schedules.\ntype CallGroups struct {",
-    groups.map((group, i) => [
-      i > 0 && "",
-      doc(pascal(group.name), group, "\t"),
-      `\t${pascal(group.name)} *${pascal(group.name)}`,
-    ]),
-    `}\n\nfunc newCallGroups(c *Client) CallGroups {\n\treturn CallGroups{${groups.map(({ name }) => `&${pascal(name)}{c}`).join(", ")}}\n}\n`,
+    "// addGroups sets the fields that hold the client's groups of calls.\nfunc (c *Client) addGroups() {",
+    groups.map(({ name }) => `\tc.${pascal(name)} = &${pascal(name)}{c}`),
+    "}\n",
     groups.map((group) => [doc(pascal(group.name), group, ""), `type ${pascal(group.name)} struct{ c *Client }\n`]),
     model.groups.map((group) =>
       group.calls.map((call) => {
@@ -70,9 +136,8 @@ export function goFiles(model) {
       doc(type.name, type, "", type.values),
       type.values.some((value) => value.rejectsEmpty) && emptyConditionsNote,
       struct(type.name, type.values, !type.output),
-      type.output && decoder(type),
-      type.input && encoder(type),
     ]),
+    model.usedTypes.map((type) => [type.output && decoder(type), type.input && encoder(type)]),
     // Sets of words that are not enums, such as Priority, are written by hand, because their constants have no prefix.
     model.wordTypes
       .filter((type) => type.wordDocs)
@@ -87,7 +152,6 @@ export function goFiles(model) {
         ")\n",
       ]),
   ];
-  return { "sdks/go/calls.gen.go": code };
 }
 
 /** The verb that connects a name to a comment, by the comment's first words. The last pattern matches a verb. */
@@ -134,7 +198,8 @@ function typeOf(value, isInput) {
 }
 
 function wireType({ field }) {
-  if (field.message) return field.message.name === "Timestamp" ? "*timestamp" : `*corvov1.${field.message.name}`;
+  if (field.message)
+    return field.message.name === "Timestamp" ? "*convert.Timestamp" : `*corvov1.${field.message.name}`;
   if (field.enum) return `corvov1.${field.enum.name}`;
   return { 1: "float64", 3: "int64", 4: "uint64", 5: "int32", 8: "bool", 9: "string", 12: "[]byte", 13: "uint32" }[
     field.scalar
@@ -143,22 +208,23 @@ function wireType({ field }) {
 
 function converted(value, isInput, given) {
   const notEmpty = isRestrictingText(value, isInput)
-    ? "notEmptyText"
-    : isInput && value.rejectsEmpty && { list: "notEmptyList", map: "notEmptyMap" }[value.shape];
+    ? "convert.NotEmptyText"
+    : isInput && value.rejectsEmpty && { list: "convert.NotEmptyList", map: "convert.NotEmptyMap" }[value.shape];
   const name = value.field && withoutUnit(value);
   const present = notEmpty ? `${notEmpty}(check, "${name}", ${given})` : given;
   // A list is checked as a whole, because gofmt would break a long function literal into several lines.
-  const check = value.shape === "list" ? value.checks.go?.replace("checkedWord", "checkedWords") : value.checks?.go;
+  const check = value.shape === "list" ? value.checks.go?.replace("CheckedWord", "CheckedWords") : value.checks?.go;
   const source = isInput ? apply(check, present, name) : given;
   if (value.goDisabledDoc) return isInput ? `Ptr(!${source})` : `!${source}`;
   const each = (item) => apply(value.codec.go[isInput ? 2 : 1], item, name);
   const isScalarPointer = isPointer(value, isInput) && !value.codec.isMessage;
-  const helper = { list: "mapList", map: "mapValues" }[value.shape] ?? (isScalarPointer && "mapPointer");
+  const helper =
+    { list: "convert.MapList", map: "convert.MapValues" }[value.shape] ?? (isScalarPointer && "convert.MapPointer");
   if (isPointer(value, isInput) && value.codec.isMessage)
     return isInput
-      ? `encodeIfSet(${source}, func(item ${itemType(value)}) ${wireType(value)} { return ${each("item")} })`
-      : `decodeIfSet(${source}, ${each("").slice(0, -2)})`;
-  if (isInput && value.field.proto.proto3Optional && !isScalarPointer) return `nonZero(${each(source)})`;
+      ? `convert.EncodeIfSet(${source}, func(item ${itemType(value)}) ${wireType(value)} { return ${each("item")} })`
+      : `convert.DecodeIfSet(${source}, ${each("").slice(0, -2)})`;
+  if (isInput && value.field.proto.proto3Optional && !isScalarPointer) return `convert.NonZero(${each(source)})`;
   if (!helper || each(source) === source) return each(source);
   const [from, to] = isInput ? [itemType(value, true), wireType(value)] : [wireType(value), itemType(value)];
   return `${helper}(${source}, func(item ${from}) ${to} { return ${each("item")} })`;
@@ -186,7 +252,7 @@ function decoder({ name, message, values }) {
 
 function encoder({ name, message, values }) {
   return [
-    `func encode${name}(check *argumentCheck, value ${name}) *corvov1.${message.name} {`,
+    `func encode${name}(check *convert.Check, value ${name}) *corvov1.${message.name} {`,
     `\tmessage := new(corvov1.${message.name})`,
     values.map(
       (value) => `\tmessage.${wireName(value.field)} = ${converted(value, true, `value.${valueName(value)}`)}`,
@@ -208,9 +274,9 @@ function method(call, group) {
   const stub = `${client}.rpc.${stubName(call.method.parent)}.${call.method.name}`;
   const send = `checkedCall(ctx, ${client}, check, ${stub}, request${changes ? ", options..." : ""})`;
   const option = (value) =>
-    value.defaultNumber ? `orDefault(o.${valueName(value)}, ${value.defaultNumber})` : `o.${valueName(value)}`;
+    value.defaultNumber ? `convert.OrDefault(o.${valueName(value)}, ${value.defaultNumber})` : `o.${valueName(value)}`;
   const body = [
-    `check, request := new(argumentCheck), new(corvov1.${call.method.input.name})`,
+    `check, request := new(convert.Check), new(corvov1.${call.method.input.name})`,
     ...args.map((value) => `request.${wireName(value.field)} = ${converted(value, true, parameter(value))}`),
     ...options.map((value) => `request.${wireName(value.field)} = ${converted(value, true, option(value))}`),
     pages && `request.${wireName(pages.cursor)}${pages.limit ? ", request.Limit = cursor, 200" : " = cursor"}`,
@@ -226,7 +292,7 @@ function method(call, group) {
     ];
   return [
     `${signature} iter.Seq2[${itemType(result)}, error] {`,
-    `\treturn pages(func(cursor string) (${typeOf(result)}, string, error) {`,
+    `\treturn convert.Pages(func(cursor string) (${typeOf(result)}, string, error) {`,
     body.map((line) => `\t\t${line}`),
     "\t})\n}\n",
   ];

@@ -42,9 +42,9 @@ test("a new method becomes a documented call in every SDK and in the conformance
       "async snoozeQueue(name: string, options: SnoozeQueueOptions = {}): Promise<number> {",
       'checkOptions("snoozeQueue", options, { ...changeOptionNames, lengthMs: true });',
     ],
-    "sdks/go/calls.gen.go": [
+    "sdks/go/admin/calls.gen.go": [
       "// SnoozeQueue snoozes a queue.",
-      "SnoozeQueue(ctx context.Context, name string, o SnoozeQueueOptions, options ...CallOption) (int64, error) {",
+      "SnoozeQueue(ctx context.Context, name string, o SnoozeQueueOptions, options ...corvo.CallOption) (int64, error) {",
       "// Length is the length of the snooze. The longest allowed duration is 24 hours.\n\tLength time.Duration",
     ],
     "sdks/python/src/corvo/calls_gen.py": [

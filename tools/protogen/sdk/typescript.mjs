@@ -1,5 +1,6 @@
 // Prints the TypeScript SDK's result types with their converters, and its administrative calls.
 import { create } from "@bufbuild/protobuf";
+import { splitByAudience } from "./audience.mjs";
 import { apply, typescriptName } from "./codecs.mjs";
 import { camel, documenter, fileName, pascal } from "./model.mjs";
 
@@ -69,11 +70,25 @@ export function typescriptFiles(model) {
     '"./converters.gen.js"': model.types.flatMap(({ name }) => [`decode${name}`, `encode${name}`]),
     '"./work-calls.js"': ["WorkCalls"],
   };
+  const { everyday, administrative } = splitByAudience(model);
   return {
+    "sdks/typescript/src/everyday-types.gen.ts": typeExports(everyday, "Page"),
+    "sdks/typescript/src/admin-types.gen.ts": typeExports(administrative),
     "sdks/typescript/src/types.gen.ts": withImports(types, shared),
     "sdks/typescript/src/converters.gen.ts": withImports(converters, { ...shared, ...typeImports }),
     "sdks/typescript/src/calls.gen.ts": withImports(classes, { ...shared, ...typeImports, ...callImports }),
   };
+}
+
+/** Exports the types of one audience, for its entry point. */
+function typeExports({ types, wordTypes, groups }, ...others) {
+  const callsWithOptions = groups.flatMap(({ calls }) => calls).filter((call) => ownOptions(call).length > 0);
+  const names = [
+    ...[...types, ...wordTypes].map(({ name }) => typescriptName(name)),
+    ...callsWithOptions.map(({ optionsType }) => optionsType),
+    ...others,
+  ];
+  return ["export type {", names.sort().map((name) => `  ${name},`), '} from "./types.gen.js";'];
 }
 
 /** Puts an import before the code for each of the candidates that the code uses. */

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 // args has the arguments of all verbs of a client.
@@ -70,8 +71,8 @@ type args struct {
 	PerJobUsd        *float64
 }
 
-func (a args) filter() corvo.JobFilter {
-	return decode("filter", a.Filter, reflect.TypeFor[corvo.JobFilter]()).Interface().(corvo.JobFilter)
+func (a args) filter() admin.JobFilter {
+	return decode("filter", a.Filter, reflect.TypeFor[admin.JobFilter]()).Interface().(admin.JobFilter)
 }
 
 func (a args) options() []corvo.CallOption {
@@ -225,13 +226,13 @@ var clientVerbs = map[string]clientVerb{
 		if err := json.Unmarshal(a.Jobs, &given); err != nil {
 			return nil, err
 		}
-		beats := make(map[string]corvo.Beat)
+		beats := make(map[string]corvo.Heartbeat)
 		for id, beat := range given {
-			beats[id] = corvo.Beat{Fence: beat.Fence, Progress: value(beat.Progress), Checkpoint: value(beat.Checkpoint)}
+			beats[id] = corvo.Heartbeat{Fence: beat.Fence, Progress: value(beat.Progress), Checkpoint: value(beat.Checkpoint)}
 		}
-		beaten, err := c.Heartbeat(ctx, beats)
+		results, err := c.Heartbeat(ctx, beats)
 		result := object{}
-		for id, one := range beaten {
+		for id, one := range results {
 			result[id] = object{"status": map[bool]string{true: "cancel", false: "ok"}[one.Lost]}
 		}
 		return object{"jobs": result}, err
@@ -301,7 +302,7 @@ var clientVerbs = map[string]clientVerb{
 	}),
 	"search": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
 		ids := []string{}
-		for job, err := range c.Search.Jobs(ctx, a.filter()) {
+		for job, err := range admin.New(c).Search.Jobs(ctx, a.filter()) {
 			if err != nil {
 				return nil, err
 			}
@@ -310,17 +311,17 @@ var clientVerbs = map[string]clientVerb{
 		return object{"ids": ids}, nil
 	},
 	"bulk": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
-		done, err := c.Search.Bulk(ctx, corvo.BulkAction(a.Action), corvo.BulkTarget{
+		done, err := admin.New(c).Search.Bulk(ctx, admin.BulkAction(a.Action), admin.BulkTarget{
 			JobIDs: a.IDs, Filter: a.filter(), MoveTo: a.MoveToQueue, Priority: a.Priority,
 		})
 		return encoded(done), err
 	},
 	"budgets.set": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
-		budget := corvo.Budget{DailyUSD: a.DailyUsd, PerJobUSD: a.PerJobUsd, OnExceed: corvo.OnExceed(a.OnExceed)}
-		return c.Budgets.Set(ctx, corvo.QueueBudget(a.Queue), budget)
+		budget := admin.Budget{DailyUSD: a.DailyUsd, PerJobUSD: a.PerJobUsd, OnExceed: admin.OnExceed(a.OnExceed)}
+		return admin.New(c).Budgets.Set(ctx, admin.QueueBudget(a.Queue), budget)
 	}),
 	"budgets.delete": nothing(func(ctx context.Context, c *corvo.Client, a args) error {
-		return c.Budgets.Delete(ctx, corvo.QueueBudget(a.Queue))
+		return admin.New(c).Budgets.Delete(ctx, admin.QueueBudget(a.Queue))
 	}),
 	"subscribe": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
 		events := []any{}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 // optionFunctions has the SDK's job options by their names without "With". driver.mjs adds the code that lists the others.
@@ -28,7 +29,7 @@ func plainName(name string) string {
 	return strings.ToLower(strings.TrimSuffix(strings.TrimSuffix(name, "Ms"), "Seconds"))
 }
 
-// member returns the field or method of a struct that has this name in the protocol.
+// member returns the field or method of a struct that has this name in the protocol. The result is invalid if there is none.
 func member(owner reflect.Value, name string) reflect.Value {
 	matches := func(other string) bool { return plainName(other) == plainName(name) }
 	for i := range owner.NumMethod() {
@@ -36,13 +37,25 @@ func member(owner reflect.Value, name string) reflect.Value {
 			return owner.Method(i)
 		}
 	}
-	field := reflect.Indirect(owner).FieldByNameFunc(func(other string) bool {
+	return reflect.Indirect(owner).FieldByNameFunc(func(other string) bool {
 		return other[0] <= 'Z' && (matches(other) || other == "States" && name == "state")
 	})
-	if !field.IsValid() {
-		panic(errUnsupported(name))
+}
+
+// methodAt returns the method with a path such as "limits.put", from the client or from its administrative calls.
+func methodAt(c *corvo.Client, path string) reflect.Value {
+	for _, client := range []any{c, admin.New(c)} {
+		found := reflect.ValueOf(client)
+		for _, name := range strings.Split(path, ".") {
+			if found.IsValid() {
+				found = member(found, name)
+			}
+		}
+		if found.IsValid() {
+			return found
+		}
 	}
-	return field
+	panic(errUnsupported(path))
 }
 
 // decode converts the JSON of the argument or option with this name to a Go type.
@@ -65,6 +78,9 @@ func decode(name string, raw json.RawMessage, to reflect.Type) reflect.Value {
 		if to.Kind() == reflect.Struct && to != reflect.TypeFor[time.Time]() {
 			for key, one := range parse[map[string]json.RawMessage](name, raw) {
 				field := member(target.Elem(), key)
+				if !field.IsValid() {
+					panic(errUnsupported(key))
+				}
 				field.Set(decode(key, one, field.Type()))
 			}
 		} else {
@@ -127,10 +143,7 @@ func encode(v reflect.Value) any {
 
 // invoke calls a generated method.
 func invoke(ctx context.Context, c *corvo.Client, a args) (any, error) {
-	method := reflect.ValueOf(c)
-	for _, name := range strings.Split(a.Name, ".") {
-		method = member(method, name)
-	}
+	method := methodAt(c, a.Name)
 	in := []reflect.Value{reflect.ValueOf(ctx)}
 	for _, one := range a.Args {
 		in = append(in, decode(one.Name, one.Value, method.Type().In(len(in))))

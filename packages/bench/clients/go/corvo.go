@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/admin"
 )
 
 func connect(urls string) func(string, func() []byte) queue {
 	client := must(corvo.Connect(corvo.WithURL(urls)))
+	adminClient := admin.New(client)
 	return func(name string, payload func() []byte) queue {
 		return queue{
 			add: func() { must(client.Enqueue(ctx, corvo.To(name, json.RawMessage(payload())))) },
@@ -30,7 +32,7 @@ func connect(urls string) func(string, func() []byte) queue {
 				return func() { worker.Stop(); <-stopped }
 			},
 			unfinished: func() int {
-				info := must(client.Queue(ctx, name))
+				info := must(adminClient.Queue(ctx, name))
 				return int(info.Pending + info.Active + info.Retrying + info.Dead)
 			},
 			close: func() {},

@@ -1,4 +1,4 @@
-package corvo
+package admin
 
 // This file has the calls of [Search] that are written by hand, because they take a job filter in a form of their own.
 
@@ -9,7 +9,10 @@ import (
 	"math"
 	"time"
 
+	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/convert"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -19,7 +22,7 @@ import (
 func (s *Search) Jobs(ctx context.Context, filter JobFilter) iter.Seq2[FoundJob, error] {
 	return func(yield func(FoundJob, error) bool) {
 		var damaged []string
-		matches := pages(func(cursor string) ([]FoundJob, string, error) {
+		matches := convert.Pages(func(cursor string) ([]FoundJob, string, error) {
 			page, err := s.Page(ctx, filter, PageOptions{Cursor: cursor, Limit: 200, AllowPartial: true})
 			damaged = append(damaged, page.DamagedJobIDs...)
 			return page.Jobs, page.Cursor, err
@@ -29,7 +32,7 @@ func (s *Search) Jobs(ctx context.Context, filter JobFilter) iter.Seq2[FoundJob,
 				return
 			}
 		}
-		if err := damagedError(damaged); err != nil {
+		if err := bridge.DamagedError(damaged); err != nil {
 			yield(FoundJob{}, err)
 		}
 	}
@@ -57,18 +60,18 @@ type PageOptions struct {
 	AllowPartial bool
 }
 
-// Page returns one page of the jobs that match. It fails with [InvalidArgument] if the limit is out of range.
+// Page returns one page of the jobs that match. It fails with [corvo.InvalidArgument] if the limit is out of range.
 func (s *Search) Page(ctx context.Context, filter JobFilter, o PageOptions) (FoundJobs, error) {
 	// The request has the conditions of a filter as its own fields, under the same numbers.
-	check, request := new(argumentCheck), new(corvov1.SearchJobsRequest)
+	check, request := new(convert.Check), new(corvov1.SearchJobsRequest)
 	conditions, err := proto.Marshal(encodeJobFilter(check, filter))
 	if err == nil {
 		err = proto.Unmarshal(conditions, request)
 	}
 	if err != nil {
-		return FoundJobs{}, invalid("filter", "is not valid: "+err.Error())
+		return FoundJobs{}, bridge.Invalid("filter", "is not valid: "+err.Error())
 	}
-	request.Cursor, request.Limit, request.Sort = o.Cursor, check.limit("limit", o.Limit, 1000), o.Sort
+	request.Cursor, request.Limit, request.Sort = o.Cursor, check.Limit("limit", o.Limit, 1000), o.Sort
 	request.AllowPartial = o.AllowPartial
 	if o.Ascending {
 		request.Order = "asc"
@@ -101,13 +104,13 @@ type BulkTarget struct {
 	Token  string
 	// Filter selects all matching jobs. It needs at least one condition.
 	Filter JobFilter
-	// ExpectedCount is a safety check: the call fails with [ScopeChanged] if a different number of jobs matches. Set
-	// it with [Ptr]. With 0, the call fails if any job matches. If it is nil, the number is not checked.
+	// ExpectedCount is a safety check: the call fails with [corvo.ScopeChanged] if a different number of jobs matches. Set
+	// it with [corvo.Ptr]. With 0, the call fails if any job matches. If it is nil, the number is not checked.
 	ExpectedCount *int64
 	// MoveTo is the new queue of [BulkMove].
 	MoveTo string
 	// Priority is the new priority of [BulkChangePriority].
-	Priority Priority
+	Priority corvo.Priority
 	// Force makes [BulkCancel] stop jobs with steps at once. Default: their handlers can undo their steps first.
 	Force bool
 	// Unchanged skips the jobs that have started, finished or changed their state since the preview. It needs Token.
@@ -121,17 +124,18 @@ type BulkTarget struct {
 // Bulk applies an action to many jobs. More than 10,000 jobs are processed in the background, and [Search.Task] reports
 // the progress.
 //
-// With [Client.ValidateOnly], the request is only checked, and Affected is always 0. Use [Search.Preview] to count the
+// With [corvo.Client.ValidateOnly], the request is only checked, and Affected is always 0. Use [Search.Preview] to count the
 // jobs.
 func (s *Search) Bulk(
-	ctx context.Context, action BulkAction, target BulkTarget, options ...CallOption,
+	ctx context.Context, action BulkAction, target BulkTarget, options ...corvo.CallOption,
 ) (BulkResult, error) {
 	request := &corvov1.BulkRequest{
 		Action: string(action), JobIds: target.JobIDs,
 		MoveToQueue: target.MoveTo, Priority: string(target.Priority), Async: target.Background,
-		Unchanged: target.Unchanged, SpreadMs: milliseconds(target.Spread), Force: target.Force,
+		Unchanged: target.Unchanged, Force: target.Force,
 	}
-	check := new(argumentCheck)
+	check := new(convert.Check)
+	request.SpreadMs = convert.DurationIn[int64](check, "spread", target.Spread, time.Millisecond)
 	switch {
 	case target.JobIDs != nil:
 	case target.Token != "":
@@ -139,13 +143,11 @@ func (s *Search) Bulk(
 	default:
 		request.Filter = encodeJobFilter(check, target.Filter)
 	}
-	if target.Priority != "" {
-		check.report(target.Priority.check())
-	}
+	check.Report(bridge.CheckPriority(request.Priority))
 	if target.ExpectedCount != nil {
-		request.ExpectedCount = check.between("expected_count", *target.ExpectedCount, 0, math.MaxInt32)
-		if request.ExpectedCount == 0 && check.err == nil {
-			check.report(s.expectNoJobs(ctx, request, target.Filter))
+		request.ExpectedCount = check.Between("expected_count", *target.ExpectedCount, 0, math.MaxInt32)
+		if request.ExpectedCount == 0 && check.Err == nil {
+			check.Report(s.expectNoJobs(ctx, request, target.Filter))
 		}
 	}
 	response, err := checkedCall(ctx, s.c, check, s.c.rpc.bulk.Bulk, request, options...)
@@ -163,11 +165,11 @@ func (s *Search) expectNoJobs(ctx context.Context, request *corvov1.BulkRequest,
 		}
 		count, request.Token, request.Filter = preview.Count, preview.Token, nil
 	} else if request.Token != "" {
-		return invalid("expected_count", "cannot be 0 with a token; check the Count of the preview instead")
+		return bridge.Invalid("expected_count", "cannot be 0 with a token; check the Count of the preview instead")
 	}
 	if count == 0 {
 		return nil
 	}
 	message := fmt.Sprintf("The number of selected jobs is %d, but ExpectedCount is 0. Nothing was changed.", count)
-	return &Error{Reason: ScopeChanged, Code: "failed_precondition", Message: message}
+	return &corvo.Error{Reason: corvo.ScopeChanged, Code: "failed_precondition", Message: message}
 }

@@ -1,11 +1,13 @@
-package corvo
+package admin
 
 // This file sets and deletes budgets, which take a [BudgetScope]. The other calls of [Budgets] are generated.
 
 import (
 	"context"
 
+	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // BudgetScope is what a budget limits. Use [QueueBudget], [TagBudget] or [GlobalBudget].
@@ -59,11 +61,12 @@ type Budget struct {
 }
 
 // Set creates or replaces the budget of a scope. If the new limit is higher, jobs that were held can run again.
-func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, options ...CallOption) error {
-	if _, err := checkedQueue(scope.target); err != nil && scope.kind == "queue" {
-		return err
+func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, options ...corvo.CallOption) error {
+	check := new(convert.Check)
+	if scope.kind == "queue" {
+		check.Queue(scope.target)
 	}
-	_, err := call(ctx, b.c, b.c.rpc.budget.SetBudget, &corvov1.SetBudgetRequest{
+	_, err := checkedCall(ctx, b.c, check, b.c.rpc.budget.SetBudget, &corvov1.SetBudgetRequest{
 		Scope: scope.kind, Target: scope.target, DailyUsd: budget.DailyUSD, PerJobUsd: budget.PerJobUSD,
 		OnExceed: string(budget.OnExceed), Namespace: scope.namespace, AllNamespaces: scope.allNamespaces,
 	}, options...)
@@ -71,10 +74,10 @@ func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, opt
 }
 
 // Delete deletes a budget and releases the jobs that it was holding. It succeeds even if the budget does not exist.
-func (b *Budgets) Delete(ctx context.Context, scope BudgetScope, options ...CallOption) error {
+func (b *Budgets) Delete(ctx context.Context, scope BudgetScope, options ...corvo.CallOption) error {
 	request := &corvov1.DeleteBudgetRequest{
 		Scope: scope.kind, Target: scope.target, Namespace: scope.namespace, AllNamespaces: scope.allNamespaces,
 	}
-	_, err := call(ctx, b.c, b.c.rpc.budget.DeleteBudget, request, options...)
+	_, err := checkedCall(ctx, b.c, new(convert.Check), b.c.rpc.budget.DeleteBudget, request, options...)
 	return err
 }

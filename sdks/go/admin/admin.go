@@ -1,0 +1,56 @@
+// Package admin manages a Corvo server or cluster: its queues, limits, budgets, webhooks, keys and backups. It also
+// searches jobs, changes many jobs at once, and explains why a job is waiting. To enqueue and process jobs, you need only
+// package corvo.
+//
+// [New] wraps a client that you already have:
+//
+//	client, err := corvo.Connect()
+//	adminClient := admin.New(client)
+//
+//	err = adminClient.PauseQueue(ctx, "mail")
+//	_, err = adminClient.Limits.Put(ctx, "crm", admin.LimitOptions{Queues: []string{"sync"}, Concurrency: 5})
+//
+// The package grants no rights. The server checks each call against the role of the client's API key.
+package admin
+
+import (
+	"context"
+
+	"connectrpc.com/connect"
+	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/convert"
+	"google.golang.org/protobuf/proto"
+)
+
+// New returns the administrative calls of a client. They use the client's connections, credentials, namespace and retry
+// settings, and fail after it is closed. For dry runs, pass the result of [corvo.Client.ValidateOnly]. To read what
+// another process has just written, pass the result of [corvo.Client.AtLeast].
+func New(client *corvo.Client) *Client {
+	core := bridge.Connect(client)
+	c := &Client{connection: connection{core, newStubs(core.HTTPClient, core.URL, core.SendLimit)}}
+	c.addGroups()
+	return c
+}
+
+// connection holds the private fields of the generated [Client].
+type connection struct {
+	core bridge.Connection
+	rpc  stubs
+}
+
+// checkedCall sends a request and retries it, unless one of the call's arguments is invalid.
+func checkedCall[Request, Response any](
+	ctx context.Context, c *Client, check *convert.Check,
+	method func(context.Context, *connect.Request[Request]) (*connect.Response[Response], error),
+	request *Request, options ...corvo.CallOption,
+) (*Response, error) {
+	if check.Err != nil {
+		return nil, check.Err
+	}
+	response, err := c.core.Send(ctx, any(request).(proto.Message), options, func(ctx context.Context) (connect.AnyResponse, error) {
+		return method(ctx, connect.NewRequest(request))
+	})
+	typed, _ := response.(*Response) // The response is nil after an error.
+	return typed, err
+}
