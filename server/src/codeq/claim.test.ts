@@ -1,3 +1,5 @@
+// Tests how codeQ workers claim tasks.
+
 import { setImmediate } from "node:timers/promises";
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { WorkerEventSchema } from "@corvo/gen/workerpb/worker_pb.js";
@@ -31,7 +33,7 @@ const rights = { id: "worker", scopes: ["codeq:claim"], eventTypes: ["*"] };
 const method = { methodKind: "bidi_streaming" };
 const principal = new CodeqCaller({ identity: new Identity("key", "worker"), namespace: "default" }, rights);
 
-/** A server with one queue without tasks. Counts how often claims look for one. */
+/** Fakes a server with one empty queue, and counts how often claims look for queues. */
 class Idle {
   looks = 0;
   queues = [{ name: "empty", pending: 0 }];
@@ -104,7 +106,11 @@ test.each([1, 0])("a stream ends when too many claims wait already, with %i queu
   const enter = (): never => {
     throw rejected("TOO_MANY_STREAMS", "too many waiting fetches");
   };
-  const deps = { ...server.deps, codeq: { ofStream: async () => principal }, open: { waitingFetches: { enter } } };
+  const deps = {
+    ...server.deps,
+    codeq: { authenticateStream: async () => principal },
+    open: { waitingFetches: { enter } },
+  };
   const ends: (RpcError | undefined)[] = [];
   const out = { send() {}, end: (why?: RpcError) => void ends.push(why) };
   const stream = workerStream(deps as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
@@ -122,7 +128,7 @@ test.each([1, 0])("a stream ends when too many claims wait already, with %i queu
 
 test("each slot of a stream still waits for a task after ten idle minutes", async () => {
   const server = new Idle();
-  const deps = { ...server.deps, codeq: { ofStream: async () => principal } };
+  const deps = { ...server.deps, codeq: { authenticateStream: async () => principal } };
   const out = { send: vi.fn(), end: vi.fn() };
   const stream = workerStream(deps as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
@@ -136,7 +142,7 @@ test("each slot of a stream still waits for a task after ten idle minutes", asyn
 });
 
 test("a stream tells the transport who it is, and has its client wait while much is worked on", async () => {
-  const deps = { ...new Idle().deps, codeq: { ofStream: async () => principal } };
+  const deps = { ...new Idle().deps, codeq: { authenticateStream: async () => principal } };
   const call = { onAbort() {}, peer: "", identified: vi.fn() };
   const stream = workerStream(deps as never)(call as unknown as Call, { send() {}, end() {} }, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
@@ -162,7 +168,7 @@ test("a Ready lets other work run when the server stops and fetches wait no more
   server.deps.replica.fetch = (_command, _queues, _ms, reply) => {
     if (++server.looks < 100) reply.none();
   };
-  const deps = { ...server.deps, codeq: { ofStream: async () => principal } };
+  const deps = { ...server.deps, codeq: { authenticateStream: async () => principal } };
   const out = { send() {}, end() {} };
   const stream = workerStream(deps as never)({ method, onAbort() {}, peer: "" } as unknown as Call, out, stay);
   const send = (event: MessageInitShape<typeof WorkerEventSchema>["event"]) =>
@@ -173,9 +179,9 @@ test("a Ready lets other work run when the server stops and fetches wait no more
   expect(server.looks).toBe(1);
 });
 
-/** Opens streams of one worker that reads no answer after that to its Hello, until `read` is called. */
+/** Opens streams for a worker that reads nothing after the response to its Hello, until `read` is called. */
 function deafWorker(server = new Idle()) {
-  const handler = workerStream({ ...server.deps, codeq: { ofStream: async () => principal } } as never);
+  const handler = workerStream({ ...server.deps, codeq: { authenticateStream: async () => principal } } as never);
   let read!: () => void;
   const unread = new Promise<void>((resolve) => {
     read = resolve;

@@ -1,3 +1,5 @@
+// Implements codeQ's administrative API: queue statistics, cleanup, dead letters and the Raft status.
+
 import { create } from "@bufbuild/protobuf";
 import type { HandlerContext, ServiceImpl } from "@connectrpc/connect";
 import type { QueueRecord } from "@corvo/engine";
@@ -16,10 +18,10 @@ import { encode, timestamp } from "../util/messages.js";
 import { wholeSeconds } from "../util/times.js";
 import { deleteArtifacts } from "./artifact-space.js";
 import { codeqCaller } from "./caller.js";
-import { parseTime, wrong } from "./create.js";
+import { invalidRequest, parseTime } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { taskIdOf } from "./ids.js";
-import { queueOf, taskMessage, turned } from "./task.js";
+import { convertPriority, queueOf, taskMessage } from "./task.js";
 import { topicMethods } from "./topics.js";
 
 const pageMax = 1000;
@@ -28,9 +30,9 @@ const cleanupMax = 10_000;
 const endedStates = ["completed", "dead", "cancelled"];
 const allStates = [...endedStates, "pending", "scheduled", "retrying", "active", "held"];
 
-/** What administrators of codeQ do, within their tenant. */
+/** Returns the administrative methods. They act only within the caller's tenant. */
 export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationService> => {
-  const jobs = new JobsOf(deps);
+  const jobs = new TenantJobs(deps);
   return {
     ...topicMethods(deps),
     listQueues(_request, context) {
@@ -41,7 +43,9 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       for (const queue of reads.eachQueue()) {
         const prefix = `codeq:q:${queue.name}${tenant === "" ? "" : `:${tenant}`}`;
         const places = Object.entries(countsOf(queue)).filter(([place]) => place !== "ready");
-        const ready = (reads.pendingByPriority(queue.name) ?? []).map((n, i) => [`pending:${turned(i)}`, n] as const);
+        const ready = (reads.pendingByPriority(queue.name) ?? []).map(
+          (n, i) => [`pending:${convertPriority(i)}`, n] as const,
+        );
         for (const [place, count] of [...ready, ...places]) {
           const short = place === "inProgress" ? "inprog" : place;
           if (count > 0) queues[`${prefix}:${short}`] = BigInt(count);
@@ -50,7 +54,7 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       return { queues };
     },
     getQueue({ command }, context) {
-      if (command.trim() === "") throw wrong("command is required");
+      if (command.trim() === "") throw invalidRequest("command is required");
       const queues = [...readsOf(deps, callOf(context)).eachQueue()];
       const wanted = queueOf(command);
       const found = queues.find(({ name }) => name === wanted);
@@ -80,7 +84,7 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       const found = await jobs.deadLetters(context, command, limit);
       const tasks = [];
       let chars = 0;
-      // One at a time: the page of the search does not count checkpoints and errors.
+      // The jobs are read one at a time, because the search's size limit does not count their checkpoints and errors.
       for (const { id } of found) {
         const job = await findWholeJob(deps, call, id);
         if (job === undefined) continue;
@@ -128,13 +132,14 @@ interface CleanupOptions {
 
 const cleanupOptionsCharsMax = 64 * 1024;
 
-/** Anything that is not an object counts as `{}`. */
+/** Parses the options of a cleanup. JSON that is not an object counts as `{}`. */
 function cleanupOptions(json: string): CleanupOptions {
-  if (json.length > cleanupOptionsCharsMax || jsonExcess(Buffer.from(json))) throw wrong("invalid body: too large");
+  if (json.length > cleanupOptionsCharsMax || jsonExcess(Buffer.from(json)))
+    throw invalidRequest("invalid body: too large");
   const given = Object(JSON.parse(json === "" ? "{}" : json)) as Record<string, unknown>;
   const { limit, before, includeActive } = given;
   if (before !== undefined && before !== "" && (typeof before !== "string" || parseTime(before) === undefined))
-    throw wrong("invalid 'before' (use RFC3339)");
+    throw invalidRequest("invalid 'before' (use RFC3339)");
   return {
     limit: Number.isInteger(limit) ? Math.max(-1, Math.min(limit as number, 2 ** 31 - 1)) : 0,
     before: typeof before === "string" && before !== "" ? before : undefined,
@@ -145,15 +150,15 @@ function cleanupOptions(json: string): CleanupOptions {
 /** A list of dead letters ends with the task that reaches this size. */
 const pageCharsMax = 4 * 1024 * 1024;
 
-/** Finds jobs of the caller with the read view, and changes them one by one. */
-class JobsOf {
+/** Finds the caller's jobs in the search index, and changes them with one command each. */
+class TenantJobs {
   private readonly search;
 
   constructor(private readonly deps: CodeqDeps) {
     this.search = deps.search.searchJobs;
   }
 
-  /** A search without this log index may miss jobs that have just ended, if the read view is behind. */
+  /** The log index that a search must wait for. Without it, a search could miss jobs that have just finished. */
   private get now(): bigint {
     return BigInt(this.deps.replica.engine.appliedIndex);
   }
@@ -194,7 +199,10 @@ class JobsOf {
     return deleted;
   }
 
-  /** Returns the number of jobs that were changed. Those that changed meanwhile are left out. */
+  /**
+   * Retries or deletes each job, and returns how many were changed. Jobs that are gone or in another state by now are
+   * skipped.
+   */
   async each(call: Call, jobs: readonly JobSummary[], verb: Verb.RETRY | Verb.DELETE): Promise<number> {
     const done = jobs.map(async ({ id }) => {
       try {
@@ -211,7 +219,8 @@ class JobsOf {
       if (verb === Verb.DELETE) await deleteArtifacts(this.deps.artifactSpace.directory, taskIdOf(id));
       return true;
     });
-    await Promise.allSettled(done); // also a refusal is answered only when all have their outcome
+    // Even if one command fails, the response waits until all of them have finished.
+    await Promise.allSettled(done);
     return (await Promise.all(done)).filter(Boolean).length;
   }
 }
