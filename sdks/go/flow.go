@@ -30,8 +30,8 @@ func WithGroup(group string) EnqueueOption {
 	})
 }
 
-// WithLimit makes the job wait until a limit has room for it. Create the limit with Limits.Put of package admin first. A job can use up
-// to 4 limits, and a later option replaces an earlier option with the same name.
+// WithLimit makes the job wait until a limit has room for it. Create the limit with Limits.Put of package admin first. A
+// job can use up to 4 limits, and a later option replaces an earlier option with the same name.
 //
 // Every key, such as a customer's ID, has the limit's whole capacity. A key can be up to 255 bytes, and it is empty for a
 // limit that all jobs share. The cost is how many units the job uses, from 1 to 1,000,000,000.

@@ -259,9 +259,8 @@ func WithCheckpoint(checkpoint any) EnqueueOption {
 	})
 }
 
-// WithParentID makes the job a child of another job, so that Batches.Children of package admin lists it.
-// Jobs that are enqueued by
-// [Delivery.Commit] have the running job as their parent by default.
+// WithParentID makes the job a child of another job, so that Batches.Children of package admin lists it. Jobs that are
+// enqueued by [Delivery.Commit] have the running job as their parent by default.
 func WithParentID(id string) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.ParentId = id

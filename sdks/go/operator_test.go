@@ -99,7 +99,7 @@ func TestAdministration(t *testing.T) {
 	_, err := admin.New(connectTo(t, url)).Access.CreateKey(within(t), "ada", admin.KeyOptions{Key: adminKey, Role: "admin"})
 	must(t, err)
 	client := connectTo(t, url, corvo.WithAPIKey(adminKey))
-	access, ctx := client.Access, within(t)
+	access, ctx := admin.New(client).Access, within(t)
 
 	t.Run("keys", func(t *testing.T) {
 		reader := connectTo(t, url, corvo.WithAPIKey(otherKey))

@@ -152,7 +152,7 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 	client, queue := connect(t)
 	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
 	must(t, err)
-	search, filter, none := client.Search, admin.JobFilter{Queue: corvo.Ptr(queue)}, corvo.Ptr[int64](0)
+	search, filter, none := admin.New(client).Search, admin.JobFilter{Queue: corvo.Ptr(queue)}, corvo.Ptr[int64](0)
 	for reason, targets := range map[corvo.Reason][]admin.BulkTarget{
 		corvo.InvalidArgument: {
 			{Filter: admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{}}},

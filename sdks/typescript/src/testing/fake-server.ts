@@ -45,7 +45,8 @@ export function fakeClient(
   const transport = createRouterTransport(routesOf(server));
   const routes = { transport, sendOnStream };
   const node = { routes, openEnqueuer: (policy: RetryPolicy) => new Enqueuer(routes, policy) };
-  return new CorvoClient({ transport, node, backoff: { baseMs: 1, capMs: 5 }, ...options });
+  const internal = { node }; // The declarations of the SDK leave this option out.
+  return new CorvoClient({ transport, ...internal, backoff: { baseMs: 1, capMs: 5 }, ...options });
 }
 
 /** Serves it over HTTP/2 until the test has finished. Returns the port. */
