@@ -86,6 +86,14 @@ test("the programs of the README compile and run on Node 20", async () => {
   expect(await runAsApp("flow.js", "Flow control")).toEqual({ stdout: "", stderr: "" });
 });
 
+test("a library can export the result of an administrative call without importing its type", async () => {
+  const library = 'import { connect } from "@corvo/sdk";\nexport const mail = await connect().queue("mail");\n';
+  await writeFile(join(folder, "library.ts"), library);
+  const flags = ["--module", "nodenext", "--target", "es2022", "--declaration", "--skipLibCheck"];
+  await run(process.execPath, join(root, "node_modules/typescript/bin/tsc"), ...flags, "library.ts");
+  expect(await readFile(join(folder, "library.d.ts"), "utf8")).toContain('import("@corvo/sdk/admin").QueueInfo');
+});
+
 test("on Node 20, a worker finishes its job after SIGTERM, a stream reports it, and the process exits", async () => {
   const output = await evaluate(`const client = connect();
     const { id } = await client.enqueue("graceful", 1);
