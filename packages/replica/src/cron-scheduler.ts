@@ -1,4 +1,5 @@
-// Supplies the engine with the times at which cron schedules are due.
+// Computes the run times of cron schedules for the engine, which cannot interpret cron expressions or time zones
+// itself.
 
 import type { Engine, ScheduleAwaitingSlots } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -18,11 +19,13 @@ export interface Calendar {
   past(cron: string, timezone: string, afterMs: number, untilMs: number, max: number): number[];
 }
 
-/** The most missed runs that are reported, since the engine makes up for no more, and the most that are counted. */
+/** The most missed runs that a command lists for one schedule. The engine never makes up for more than this. */
 const pastMax = 100;
+/** The most missed runs that are counted for one schedule. */
 const countedMax = 200;
-/** The most schedules in one command, and the longest time spent computing their runs before other work gets a turn. */
+/** The most schedules in one command. */
 const batchMax = 256;
+/** The longest time that is spent on computing run times before the event loop gets a turn. */
 const sliceMs = 5;
 
 /**
@@ -30,8 +33,10 @@ const sliceMs = 5;
  * leader computes them again.
  */
 export class CronScheduler {
+  /** The serial numbers of the schedules whose run times have been proposed but not yet applied. */
   private readonly proposed = new Set<number>();
-  private waiting = false;
+  /** Whether a timer will continue with the schedules that did not fit into the last command. */
+  private willContinue = false;
 
   constructor(
     private readonly engine: Engine,
@@ -40,24 +45,26 @@ export class CronScheduler {
     private readonly propose: (command: Command, reply: Reply) => void,
   ) {}
 
-  /** Starts afresh when this node becomes the leader, because earlier commands may have been lost. */
+  /**
+   * Starts over when this node becomes the leader, because the commands that it proposed earlier may have been lost.
+   */
   start(): void {
     this.proposed.clear();
-    this.waiting = false;
-    this.proposeSlots();
+    this.willContinue = false;
+    this.proposeRunTimes();
   }
 
-  /** Call this after entries were applied. It is cheap if no schedule needs new run times. */
-  proposeSlots(): void {
-    if (this.waiting || !this.engine.asksForSlots) return;
+  /** Proposes run times for the schedules that need them. Call it after entries were applied. It is cheap when idle. */
+  proposeRunTimes(): void {
+    if (this.willContinue || !this.engine.asksForSlots) return;
     const awaiting = this.engine.schedulesAwaitingSlots(batchMax, this.proposed);
     if (awaiting.length === 0) return;
     const untilMs = Math.max(this.clock.nowMs(), this.engine.logTimeMs);
     const endMs = this.clock.monotonicMs() + sliceMs;
-    const slots: ReturnType<CronScheduler["slotsOf"]>[] = [];
+    const slots: ReturnType<CronScheduler["runTimesOf"]>[] = [];
     for (const one of awaiting) {
       if (slots.length > 0 && this.clock.monotonicMs() >= endMs) break;
-      slots.push(this.slotsOf(one, untilMs));
+      slots.push(this.runTimesOf(one, untilMs));
     }
     for (const { serial } of slots) this.proposed.add(serial);
     const done = (): void => {
@@ -67,14 +74,14 @@ export class CronScheduler {
     encodeScheduleSlotsCommand(w, { slots });
     this.propose(internalCommand(Verb.SCHEDULE_SLOTS, w.copy()), { respond: done, reject: done });
     if (slots.length === awaiting.length && awaiting.length < batchMax) return;
-    this.waiting = true;
+    this.willContinue = true;
     this.clock.after(0, () => {
-      this.waiting = false;
-      this.proposeSlots();
+      this.willContinue = false;
+      this.proposeRunTimes();
     });
   }
 
-  private slotsOf({ serial, revision, cron, timezone, afterMs, late }: ScheduleAwaitingSlots, nowMs: number) {
+  private runTimesOf({ serial, revision, cron, timezone, afterMs, late }: ScheduleAwaitingSlots, nowMs: number) {
     const untilMs = late ? Math.max(nowMs, afterMs) : afterMs;
     const passed = late ? this.calendar.past(cron, timezone, afterMs, untilMs, countedMax) : [];
     const nextMs = this.calendar.next(cron, timezone, untilMs);
