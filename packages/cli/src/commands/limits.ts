@@ -36,7 +36,6 @@ function capacityText(capacity: Capacity): string {
 /** Names a limit's key in a message. */
 const keyText = (name: unknown, key: unknown): string => `Limit ${name}, ${key ? `key ${key}` : "jobs without a key"}`;
 
-/** Both `corvo limit list` and `corvo limit list` print this list. */
 const listLimits = rpcCommand("listLimits", {
   command: "list",
   summary: "list the limits that apply per key, and how many jobs are waiting for them",

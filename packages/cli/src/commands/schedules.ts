@@ -8,7 +8,6 @@ import { noteIfSharded } from "../output/shards.js";
 import { rawFields } from "../text/json.js";
 import { declared, rpcCommand } from "./rpc-command.js";
 
-/** Both `corvo schedule list` and `corvo schedule list` print this list. */
 const listSchedules = rpcCommand("listSchedules", {
   command: "list",
   summary: "list schedules and their next run times",
