@@ -7,7 +7,7 @@ import { temporaryDirectory } from "./harness.js";
 /** A directory on a disk of 1,000 bytes, so 100 must stay free. */
 function smallDisk() {
   const directory = temporaryDirectory();
-  const disk = { bavail: 1000, blocks: 1000, bsize: 1, term: 1 };
+  const disk = { freeBytes: 1000, totalBytes: 1000, term: 1 };
   const open = (cluster = "one") => {
     const space = new ArtifactSpace(
       directory,
@@ -19,7 +19,7 @@ function smallDisk() {
       space
         .take({ taskId, namespace, bytes }, async () => {
           mkdirSync(folderOf(directory, taskId), { recursive: true });
-          disk.bavail -= bytes;
+          disk.freeBytes -= bytes;
         })
         .then(
           () => "stored",
@@ -40,7 +40,7 @@ test("a tenant holds at most as much as stays free, also with results that come 
 
 test("the last part of the disk stays free", async () => {
   const { disk, open } = smallDisk();
-  disk.bavail = 100;
+  disk.freeBytes = 100;
   expect(await open().store("acme", 1)).toBe("DISK_FULL");
 });
 

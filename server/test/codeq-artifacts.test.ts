@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { pretendPlatform } from "../../tools/testing/pretend-platform.js";
 import { storeArtifacts } from "../src/codeq/artifacts.js";
 import { placeIn, serveCodeq, testTokens } from "./codeq-server.js";
 import { temporaryDirectory } from "./harness.js";
@@ -52,6 +53,8 @@ test("a refused result leaves nothing on the disk", async () => {
     expect((await submit(file("in/first"), last)).json.error).toContain(why);
     expect([why, left()]).toEqual([why, []]);
   }
+  pretendPlatform("darwin");
+  expect((await submit(file("in/first"), file("in/FIRST"))).json.error).toContain("the same name");
   expect((await submit(file("in/first"))).status).toBe(200);
   expect(left()).toContain(join("results", taskId, "in", "first"));
 });

@@ -23,7 +23,7 @@ export { openStorage, type Storage, type StorageOptions } from "./data-directory
 export { lockDirectory, lockFile, userOfDirectory } from "./disk/directory-lock.js";
 export * from "./disk/disk.js";
 export * from "./disk/failpoints.js";
-export { nodeDisk } from "./disk/node-disk.js";
+export { type DiskSpace, diskSpace, nodeDisk } from "./disk/node-disk.js";
 export { type DiskFault, type DiskOperation, SimulatedDisk, type SimulatedDiskOptions } from "./disk/simulated-disk.js";
 export * from "./disk/space.js";
 export { checksum } from "./format/checksum.js";

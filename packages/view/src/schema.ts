@@ -82,6 +82,7 @@ export function settings(db: Db): void {
   db.pragma("journal_mode = WAL");
   // Only checkpoints are synced. A power cut can lose the last transactions, but leaves the file consistent.
   db.pragma("synchronous = NORMAL");
+  db.pragma("fullfsync = ON"); // On macOS, an ordinary fsync lets the drive reorder the writes of a checkpoint.
   db.pragma("secure_delete = ON");
   // This is 8 MiB. A larger cache is not faster, because jobs are written in the order of their rows.
   db.pragma("cache_size = -8192");

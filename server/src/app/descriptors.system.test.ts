@@ -15,6 +15,7 @@ test.each([
   expect([connectionsMax, log.warn.mock.calls.length]).toEqual([expected, expected < 10_000 ? 1 : 0]);
 });
 
-test.runIf(process.platform === "linux")("the limit is that which a shell reports", () => {
-  expect(descriptorsMax()).toBe(Number(execFileSync("sh", ["-c", "ulimit -n"], { encoding: "utf8" })));
+test("the limit is the one that a shell reports, with and without /proc", () => {
+  const limit = Number(execFileSync("sh", ["-c", "ulimit -n"], { encoding: "utf8" })) || undefined;
+  expect([descriptorsMax(), descriptorsMax("/no/such/file")]).toEqual([limit, limit]);
 });

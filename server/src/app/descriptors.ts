@@ -20,16 +20,18 @@ const shareOfUse = 1 / 16;
 /** The other nodes open several connections at the same moment. */
 const socketsPerUseMin = 8;
 
-/**
- * Returns how many files and sockets this process may have open, or undefined if there is no limit or the system is not
- * Linux.
- */
-export function descriptorsMax(): number | undefined {
+/** Returns how many files and sockets this process may have open, or undefined if there is no limit. */
+export function descriptorsMax(limitsFile = "/proc/self/limits"): number | undefined {
   try {
-    const found = /^Max open files +(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"));
+    const found = /^Max open files +(\d+)/m.exec(readFileSync(limitsFile, "latin1"));
     return found === null ? undefined : Number(found[1]);
   } catch {
-    return undefined;
+    // Only Linux has the file. Node's diagnostic report is slower, and must not look up the names of open sockets.
+    Object.assign(process.report, { excludeNetwork: true });
+    const { userLimits } = process.report.getReport() as {
+      userLimits?: { open_files?: { soft: number | "unlimited" } };
+    };
+    return Number(userLimits?.open_files?.soft) || undefined;
   }
 }
 

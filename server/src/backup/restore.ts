@@ -1,7 +1,7 @@
 // Restores a backup, either into a running server or into an empty directory. A running server builds the new data
 // beside the old, and swaps the two at its next start in steps that survive a crash.
 import { createReadStream, existsSync } from "node:fs";
-import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, statfs, writeFile } from "node:fs/promises";
+import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { fenceFloorAt, ProgramTooOld } from "@corvo/engine";
@@ -13,6 +13,7 @@ import {
   DataDirectoryError,
   type DiskFile,
   DiskFull,
+  diskSpace,
   lockDirectory,
   lockFile,
   nodeDisk,
@@ -182,11 +183,11 @@ const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`
 
 /** Throws if a restore would use the space that the running server needs for its log. */
 async function assertRoom({ options, shards }: BackupDeps, bytes: number): Promise<void> {
-  const { bavail, bsize } = await statfs(resolve(options.dataDir));
+  const { freeBytes } = await diskSpace(resolve(options.dataDir));
   // Each restored shard needs its open segment, the spare ones and a reserve, while the former data keep theirs.
   const needed = bytes + shards.length * (4 * options.logSegmentBytes + options.archiveReserveBytes);
-  if (shards.some(({ isDiskFull }) => isDiskFull) || bavail * bsize < needed)
-    throw noRoom(`: ${mebibytes(bavail * bsize)} are free, and ${mebibytes(needed)} are needed`);
+  if (shards.some(({ isDiskFull }) => isDiskFull) || freeBytes < needed)
+    throw noRoom(`: ${mebibytes(freeBytes)} are free, and ${mebibytes(needed)} are needed`);
 }
 
 const noRoom = (why = ""): RpcError =>

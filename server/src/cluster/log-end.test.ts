@@ -1,5 +1,5 @@
 import { confOf, encodeConf } from "@corvo/raft";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { damageIn } from "./damage.js";
 import { assertAlone, assertSynced, machineBootId } from "./log-end.js";
 
@@ -35,4 +35,17 @@ test("with --durable=false, an unclean end of the machine is damage of a member;
   expect(check(false, start)).toBe("whole");
   expect(check(false, undefined)).toBe("whole");
   expect(check(false, "an earlier start", [])).toBe("whole"); // no other member has the data
+});
+
+test("without Linux's boot ID, as on macOS, a reboot is recognized by the time of the boot", () => {
+  const clock = vi.spyOn(Date, "now");
+  onTestFinished(() => clock.mockRestore());
+  const restartAfterBootAt = (offsetMs: number) => {
+    const unsynced = machineBootId("/no/such/file");
+    clock.mockReturnValueOnce(Date.now() + offsetMs);
+    const start = machineBootId("/no/such/file");
+    return () => assertSynced({ sealed: false }, { unsynced, others: ["host:9000"] }, start);
+  };
+  expect(restartAfterBootAt(1000)).not.toThrow();
+  expect(restartAfterBootAt(60_000)).toThrow("the machine went down");
 });

@@ -1,6 +1,7 @@
 // Checks at start that the log has not lost acknowledged entries, by comparing its end with the newest snapshot and
 // with the cluster file.
 import { readFileSync } from "node:fs";
+import { uptime } from "node:os";
 import { decodeConf } from "@corvo/raft";
 import { DataDirectoryError, type LogFound, SnapshotDamaged, type Storage, type StoredSnapshot } from "@corvo/storage";
 import type { ServerOptions } from "../config/options.js";
@@ -47,14 +48,26 @@ export async function assertAlone(
   );
 }
 
-/** Returns an ID that changes with each boot of the machine, or an empty string if the system has none. */
-export function machineBootId(): string {
+/**
+ * Returns an ID that changes with each boot of the machine. Only Linux has such an ID in a file, so elsewhere this is the
+ * time of the boot, in seconds.
+ */
+export function machineBootId(file = "/proc/sys/kernel/random/boot_id"): string {
   try {
-    return readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+    return readFileSync(file, "utf8").trim();
   } catch {
-    return ""; // not Linux
+    return String(Math.round(Date.now() / 1000 - uptime()));
   }
 }
+
+/**
+ * Two measurements of the same boot time can differ by this much. If the clock is set by more than that, the node
+ * assumes a reboot, which is the safe mistake.
+ */
+const bootTimeErrorSeconds = 3;
+
+const isSameBoot = (a: string, b: string): boolean =>
+  a === b || Math.abs(Number(a) - Number(b)) <= bootTimeErrorSeconds;
 
 /**
  * Throws if the machine went down while this node ran with `--durable=false`. A power cut can then lose entries that
@@ -65,7 +78,7 @@ export function assertSynced(
   { unsynced, others = [] }: Pick<ClusterFile, "unsynced" | "others">,
   start: string,
 ): void {
-  if (unsynced === undefined || unsynced === start || sealed || others.length === 0) return;
+  if (unsynced === undefined || isSameBoot(unsynced, start) || sealed || others.length === 0) return;
   throw new DataDirectoryError(
     "log",
     "the machine went down while this node was running with --durable=false, so acknowledged log entries may be missing",

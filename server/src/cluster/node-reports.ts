@@ -1,6 +1,5 @@
 // Collects the reports that nodes send each other every second: progress, disk space, sync times and clocks. The
 // cluster status, the metrics and the warnings for operators are built from them.
-import { statfs } from "node:fs/promises";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { PeerReport, PeerReportSchema } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type {
@@ -10,6 +9,7 @@ import type {
   DiskForecast,
 } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Clock } from "@corvo/protocol";
+import { diskSpace } from "@corvo/storage";
 import { timestamp } from "../util/messages.js";
 import { RecentTimes } from "../util/recent-times.js";
 import { detach } from "../util/uncaught.js";
@@ -242,8 +242,8 @@ export class NodeReports {
   async readDisk(nowMs: number): Promise<void> {
     this.disk.atMs = nowMs;
     try {
-      const { bavail, blocks, bsize } = await statfs(this.dataDir, { bigint: true });
-      this.disk = { freeBytes: bavail * bsize, bytes: blocks * bsize, atMs: nowMs };
+      const { freeBytes, totalBytes } = await diskSpace(this.dataDir);
+      this.disk = { freeBytes: BigInt(freeBytes), bytes: BigInt(totalBytes), atMs: nowMs };
     } catch {
       // The health check reports it.
     }

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
-import { mkdir, opendir, rm, statfs, writeFile } from "node:fs/promises";
+import { mkdir, opendir, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { type DiskSpace, diskSpace } from "@corvo/storage";
 import { rejected } from "@corvo/transport";
 
 /** Artifacts leave this much free, or a tenth of a smaller file system. */
@@ -39,7 +40,7 @@ export class ArtifactSpace {
     readonly directory: string,
     clusterId: string,
     private readonly term: () => number,
-    private readonly disk: (path: string) => Promise<Record<"bavail" | "blocks" | "bsize", number>> = statfs,
+    private readonly disk: (path: string) => Promise<Pick<DiskSpace, "freeBytes" | "totalBytes">> = diskSpace,
   ) {
     this.receipts = resolve(directory, "receipts", clusterId);
   }
@@ -63,8 +64,8 @@ export class ArtifactSpace {
     held.set(namespace, own);
     const writing = (this.writingBytes += bytes);
     try {
-      const { bavail, blocks, bsize } = await this.disk(this.receipts);
-      const left = bavail * bsize - writing - Math.min(floorBytesMax, (blocks * bsize) / 10);
+      const { freeBytes, totalBytes } = await this.disk(this.receipts);
+      const left = freeBytes - writing - Math.min(floorBytesMax, totalBytes / 10);
       if (left < 0) throw rejected("DISK_FULL", "the disk for artifacts is full; free some space or enlarge the disk");
       if (own > left)
         throw rejected(

@@ -130,7 +130,8 @@ function planned(
       throw wrong(
         `artifact "${name}": too large for a cluster to store with the task; send a URL instead, or set localArtifactsDir to a directory that all nodes share`,
       );
-    if (files.some((file) => file.path === path)) throw wrong(`artifact "${name}": another artifact has the same name`);
+    if (files.some((file) => isSameFile(file.path, path)))
+      throw wrong(`artifact "${name}": another artifact has the same name`);
     files.push({ name, path, content });
     artifacts.push({ name, url: pathToFileURL(path).href });
   }
@@ -173,4 +174,9 @@ function notWritten(name: string, cause: unknown): RpcError {
     code === "ENOSPC" || code === "EDQUOT" ? "DISK_FULL" : "INVALID_VALUE",
     `artifact "${name}": ${code}`,
   );
+}
+
+/** By default, macOS ignores the case and the Unicode form of file names. */
+function isSameFile(a: string, b: string): boolean {
+  return process.platform === "darwin" ? a.normalize().toLowerCase() === b.normalize().toLowerCase() : a === b;
 }

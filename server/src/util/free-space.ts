@@ -1,7 +1,8 @@
 // Measures the free space on the disk of a directory.
-import { statfs } from "node:fs/promises";
+
 import type { Clock } from "@corvo/protocol";
 import type { FreeDisk } from "@corvo/replica";
+import { diskSpace } from "@corvo/storage";
 import { sharedRun } from "./shared-run.js";
 
 const readers = new Map<string, () => Promise<number>>();
@@ -36,6 +37,6 @@ export function recentFreeSpace(directory: string, clock: Clock): () => FreeDisk
 }
 
 async function readFreeBytes(directory: string): Promise<number> {
-  const { bfree, bavail, bsize } = await statfs(directory);
-  return bsize * (process.getuid?.() === 0 ? bfree : bavail); // root may use the reserved blocks
+  const { freeBytes, reservedBytes } = await diskSpace(directory);
+  return freeBytes + (process.getuid?.() === 0 ? reservedBytes : 0);
 }

@@ -14,7 +14,6 @@ import {
   rename,
   rm,
   stat,
-  statfs,
   writeFile,
 } from "node:fs/promises";
 import { hostname, tmpdir } from "node:os";
@@ -113,12 +112,13 @@ const machine: Machine = {
   version: process.versions.node,
   async room(path) {
     if ((await stat(path).catch(() => undefined))?.isDirectory() !== true) return undefined;
-    const { bavail, blocks, bsize, type } = await statfs(path);
+    const { diskSpace } = await load("storage", () => import("@corvo/storage"));
+    const { freeBytes, totalBytes, type } = await diskSpace(path);
     const writable = await access(path, constants.W_OK).then(
       () => true,
       () => false,
     );
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize, writable, kind: kinds[type] ?? "disk" };
+    return { freeBytes, totalBytes, writable, kind: kinds[type] ?? "disk" };
   },
   namesIn: (path) => readdir(path).catch(() => []),
   async userOf(dataDirectory) {

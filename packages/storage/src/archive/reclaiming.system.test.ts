@@ -1,7 +1,7 @@
 // Tests values, gaps, compaction and dropping under power cuts, damage, a full disk and concurrent readers.
 
 import assert from "node:assert/strict";
-import { mkdtemp, rm, stat } from "node:fs/promises";
+import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
@@ -92,7 +92,7 @@ describe("reclaiming space in the archive", () => {
     await keeper.check(store);
   });
 
-  it("makes a sparse file on a real disk", async () => {
+  it("makes a sparse file on a real disk, and can read it on a file system that fills the holes", async () => {
     const root = await mkdtemp(join(tmpdir(), "corvo-archive-"));
     try {
       const disk = nodeDisk(root);
@@ -105,6 +105,10 @@ describe("reclaiming space in the archive", () => {
       const { size, blocks } = await stat(join(root, pathOf(1)));
       expect(size).toBeGreaterThan(4_000_000);
       expect(blocks * 512).toBeLessThan(400_000);
+      await writeFile(join(root, pathOf(1)), await readFile(join(root, pathOf(1))));
+      const filled = await open(disk, keeper.end);
+      await keeper.check(filled);
+      await filled.close();
     } finally {
       await rm(root, { recursive: true });
     }

@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -10,7 +10,10 @@ afterAll(() => rmSync(root, { recursive: true }));
 test("an exclusive lock excludes all others until it ends, and names the process that has it", async () => {
   const directory = join(root, "a", "b");
   const unlock = await lockDirectory(directory);
-  const refusal = `${directory}: the data directory is in use by process ${process.pid}; stop that process first, because only one process can use a data directory`;
+  const holder = existsSync("/proc/locks")
+    ? `process ${process.pid}`
+    : "another process, possibly in another container";
+  const refusal = `${directory}: the data directory is in use by ${holder}; stop that process first, because only one process can use a data directory`;
   await expect(lockDirectory(directory)).rejects.toThrow(refusal);
   await expect(lockDirectory(directory, "shared")).rejects.toThrow(refusal);
   unlock();

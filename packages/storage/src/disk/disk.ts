@@ -45,7 +45,10 @@ export interface DiskFile {
    */
   writeSync(buffers: readonly Uint8Array[], position: number): void;
   write(buffers: readonly Uint8Array[], position: number): Promise<void>;
-  /** Runs fdatasync in the thread pool. After a failure, the file must never be written or synced again. */
+  /**
+   * Runs fdatasync in the thread pool, for which Node uses F_FULLFSYNC on macOS. After a failure, the file must never be
+   * written or synced again.
+   */
   sync(): Promise<void>;
   /** Runs fdatasync on the calling thread, which blocks the event loop. */
   syncNow(): void;

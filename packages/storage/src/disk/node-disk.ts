@@ -11,6 +11,25 @@ export function nodeDisk(root: string): Disk {
   return new NodeDisk(path.resolve(root));
 }
 
+export interface DiskSpace {
+  totalBytes: number;
+  /** The bytes that an ordinary user can still write. */
+  freeBytes: number;
+  /** The further bytes that only root can write. */
+  reservedBytes: number;
+  /** The operating system's number for the kind of file system. */
+  type: number;
+}
+
+/** Measures the file system that holds a path. */
+export async function diskSpace(fullPath: string): Promise<DiskSpace> {
+  const { blocks, bavail, bfree, bsize, frsize, type } = await fs.promises.statfs(fullPath);
+  // Blocks are counted in `frsize`, which early releases of Node 24 lack. In a folder that a Mac shares with a
+  // container, `bsize` is 256 times as large.
+  const unit = frsize || bsize;
+  return { totalBytes: blocks * unit, freeBytes: bavail * unit, reservedBytes: (bfree - bavail) * unit, type };
+}
+
 /**
  * Creates a directory and its missing parents, and returns the first one created. Node's own `recursive` loops forever
  * below /proc.
@@ -83,8 +102,7 @@ class NodeDisk implements Disk {
   }
 
   async freeBytes(): Promise<number> {
-    const found = await call<fs.StatsFs>((done) => fs.statfs(this.root, done));
-    return found.bavail * found.bsize;
+    return (await diskSpace(this.root)).freeBytes;
   }
 
   #resolve(name: string): string {

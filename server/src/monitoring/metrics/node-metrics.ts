@@ -1,7 +1,7 @@
-import { statfs } from "node:fs/promises";
 import { constants, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
 import type { Clock } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
+import { diskSpace } from "@corvo/storage";
 import { Counter, Gauge, type Metric, type Registry } from "prom-client";
 import { sumOver } from "../../shards/shard.js";
 import type { Wait } from "../profiling/pprof-waits.js";
@@ -122,15 +122,12 @@ export class NodeMetrics {
   }
 
   private diskSeries(): void {
-    const room = async (blocks: "bavail" | "blocks"): Promise<number> => {
-      const found = await statfs(this.dataDir);
-      return found[blocks] * found.bsize;
-    };
+    const room = async (field: "freeBytes" | "totalBytes") => (await diskSpace(this.dataDir))[field];
     this.gauge("corvo_disk_free_bytes", "Free space on the file system that holds the data directory, in bytes.", () =>
-      room("bavail"),
+      room("freeBytes"),
     );
     this.gauge("corvo_disk_size_bytes", "Total size of the file system that holds the data directory, in bytes.", () =>
-      room("blocks"),
+      room("totalBytes"),
     );
     this.gauge(
       "corvo_accepting_jobs",
