@@ -4,12 +4,13 @@
 #   docker build -f deploy/Dockerfile -t corvo .
 #   docker run --rm -p 127.0.0.1:8080:8080 -v corvo:/data -e CORVO_ADMIN_PASSWORD=... corvo
 #
+# The image is for the architecture of the machine that builds it, x64 or ARM64, unless you pass --platform.
 # Without a password or an API key, the server accepts requests only from inside its own container.
 # Arguments replace the default command: docker run corvo server --data-dir /data --log-level debug
 FROM node:24.24.0-bookworm AS build
 WORKDIR /app
 COPY . .
-RUN npm run pack -- --only executable --to /packages
+RUN npm run pack -- --only executable --platform "linux-$(node -p process.arch)" --to /packages
 
 FROM debian:bookworm-slim
 COPY --from=build /packages/corvo /usr/local/bin/

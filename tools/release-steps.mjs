@@ -1,5 +1,6 @@
 // The commands of a release, in their order. tools/release.mjs runs or prints them.
-import { readJson } from "./pack/sbom.mjs";
+import { join } from "node:path";
+import { platforms, registrySubfolder, subfolderOf } from "./pack/platforms.mjs";
 
 /** The API of the newest release. `npm run lint` rejects changes that break its clients. */
 export const releasedApi = "proto/baseline/released.binpb";
@@ -9,17 +10,20 @@ const goModules = ["gen", "sdks/go", "sdks/go/corvootel"];
 
 export const tagsOf = (version) => [`v${version}`, ...goModules.map((folder) => `${folder}/v${version}`)];
 
-const platforms = Object.entries(readJson("packages/cli/install/platforms.json"));
+const forEachPlatform = (fileOf) => Object.keys(platforms).map((name) => join(subfolderOf(name), fileOf(name)));
 
 /** The files that go to the registries. Each package comes after the packages that it depends on. */
 export const filesOf = (version) => ({
-  npm: ["sdk", ...platforms.map(([name]) => `cli-${name}`), "cli", "testing"].map(
-    (name) => `corvo-${name}-${version}.tgz`,
-  ),
+  npm: [
+    `corvo-sdk-${version}.tgz`,
+    ...forEachPlatform((name) => `corvo-cli-${name}-${version}.tgz`),
+    `${registrySubfolder}/corvo-cli-${version}.tgz`,
+    `corvo-testing-${version}.tgz`,
+  ],
   pypi: [
     `corvo_sdk-${version}-py3-none-any.whl`,
     `corvo_sdk-${version}.tar.gz`,
-    ...platforms.map(([, { wheel }]) => `corvo_server-${version}-py3-none-${wheel}.whl`),
+    ...forEachPlatform((name) => `corvo_server-${version}-py3-none-${platforms[name].wheel}.whl`),
   ],
 });
 

@@ -36,9 +36,10 @@ test("without --publish it prints the commands, and changes and sends nothing", 
   expect(stderr).toContain("This was a dry run");
   expect(stdout.split("# publish\n")[1]).toBe(`npm publish --access public ./.cache/release/corvo-sdk-1.98.7.tgz
 npm publish --access public ./.cache/release/corvo-cli-linux-x64-1.98.7.tgz
-npm publish --access public ./.cache/release/corvo-cli-1.98.7.tgz
+npm publish --access public ./.cache/release/linux-arm64/corvo-cli-linux-arm64-1.98.7.tgz
+npm publish --access public ./.cache/release/registry/corvo-cli-1.98.7.tgz
 npm publish --access public ./.cache/release/corvo-testing-1.98.7.tgz
-twine upload --skip-existing .cache/release/corvo_sdk-1.98.7-py3-none-any.whl .cache/release/corvo_sdk-1.98.7.tar.gz .cache/release/corvo_server-1.98.7-py3-none-manylinux_2_34_x86_64.whl
+twine upload --skip-existing .cache/release/corvo_sdk-1.98.7-py3-none-any.whl .cache/release/corvo_sdk-1.98.7.tar.gz .cache/release/corvo_server-1.98.7-py3-none-manylinux_2_34_x86_64.whl .cache/release/linux-arm64/corvo_server-1.98.7-py3-none-manylinux_2_34_aarch64.whl
 git push --atomic origin HEAD v1.98.7 gen/v1.98.7 sdks/go/v1.98.7 sdks/go/corvootel/v1.98.7
 `);
 });

@@ -30,3 +30,22 @@ jobs:
         with:
           node-version: "20.19"
       - run: npm test
+  # These platforms get the unit tests and the smoke tests, and one test of the packed server.
+  # The other system tests need Linux x64.
+  other-platforms:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, macos-15-intel, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: npm test
+      - run: npm run test:system -- conformance/install/packages

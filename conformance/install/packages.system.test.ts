@@ -16,18 +16,19 @@ import { prepareNode20 } from "../../sdks/typescript/node20.mjs";
 import { smallFilesEnv } from "../../server/test/small-files.js";
 import { longProof, proving, scaled } from "../../tools/scale.js";
 import { available } from "../../tools/testing/available.js";
-import { goOfVersion } from "../deploy/programs.js";
+import { goOfVersion, unpackDebian } from "../deploy/programs.js";
 import { adminPassword, createAppKey } from "../docs/keys.js";
 import { readPage, root } from "../docs/pages.js";
 import { Terminal } from "../docs/terminal.js";
 import { healthCheck, imageCommand } from "./image.js";
-import { npmTool } from "./npm-tools.js";
+import { npmInstall, npmTool } from "./npm-tools.js";
 
 const top = fs.mkdtempSync(join(tmpdir(), "corvo-install-"));
 const packages = resolve(root, process.env.CORVO_TEST_PACKAGES ?? join(top, "packages"));
 const corvo = join(packages, "corvo");
 const { version } = JSON.parse(fs.readFileSync(`${root}package.json`, "utf8"));
 const newFolder = (): string => fs.mkdtempSync(join(top, "folder-"));
+const [, testingExample] = /```ts\n(.*?)```/s.exec(fs.readFileSync(`${root}packages/testing/README.md`, "utf8"))!;
 const sharedCache = { CORVO_CACHE_DIR: join(top, "cache") };
 afterAll(() => {
   for (const folder of [top, bytecodeCache.PYTHONPYCACHEPREFIX + top])
@@ -67,17 +68,77 @@ const statusOf = (url: string) =>
     () => "unreachable",
   );
 
-describe.runIf(process.platform === "linux" && process.arch === "x64")("the packages", () => {
+/**
+ * Enqueues two jobs and runs one, kills the server, and runs the other job after a restart. `command` starts the corvo
+ * under test. The client is the checkout's, so that it is not emulated.
+ */
+async function expectJobsToSurviveKill(command: string[], env: NodeJS.ProcessEnv, store: string): Promise<void> {
+  const [data, address] = [newFolder(), `127.0.0.1:${await freePort()}`];
+  const cli = (...args: string[]) =>
+    succeed([process.execPath, `${root}packages/cli/bin/corvo.mjs`, ...args], { CORVO_SERVER: `http://${address}` });
+  const runOneJob = () => cli("run", "-q", "emails", "--limit", "1", "--", "/bin/cat");
+  const startServer = async () => {
+    const flags = ["--data-dir", data, "--bind", address, "--raft-store", store];
+    const server = start([...command, "server", ...flags], { ...smallFilesEnv, ...env });
+    const state = () => Promise.race([statusOf(`http://${address}/readyz`), server.result]);
+    await expect.poll(state, { timeout: 240_000 }).toSatisfy((found) => found === 200 || typeof found === "object");
+    expect(await state()).toBe(200);
+    return server;
+  };
+  const first = await startServer();
+  for (const name of ["ada", "grace"]) await cli("enqueue", "emails", `{"to":"${name}"}`);
+  await runOneJob();
+  first.child.kill("SIGKILL");
+  await first.result;
+
+  const second = await startServer();
+  const found = (state: string) => () => cli("search", "--state", state, "--payload-contains", "to");
+  await expect.poll(found("pending")).toContain("grace");
+  await runOneJob();
+  await expect.poll(found("completed")).toMatch(/ada.*grace|grace.*ada/s);
+  second.child.kill();
+  expect(await second.result).toMatchObject({ code: 0, stderr: expect.not.stringContaining("level=ERROR") });
+  expect(fs.existsSync(join(data, "log-level"))).toBe(store === "level");
+  await succeed([...command, "verify", data], env);
+}
+
+/** Installs the npm packages without an executable, as on a platform that has none. Returns the project's folder. */
+async function installPortable(): Promise<string> {
+  const folder = newFolder();
+  const archives = ["cli", "sdk", "testing"].map((name) => join(packages, `corvo-${name}-${version}.tgz`));
+  await npmInstall(folder, ["--omit=optional", ...archives]);
+  expect(fs.readdirSync(join(folder, "node_modules/@corvo"))).toEqual(["cli", "sdk", "testing"]);
+  return folder;
+}
+
+const isLinuxX64 = process.platform === "linux" && process.arch === "x64";
+
+// This is the only test of the packages that runs on macOS and on a real ARM machine.
+test.runIf(!isLinuxX64 || longProof)("@corvo/cli for this machine keeps jobs through a kill", async () => {
+  const [folder, project] = [newFolder(), newFolder()];
+  const { packAll } = await import(`${root}tools/pack/packages.mjs`);
+  const { ownPlatform } = await import(`${root}tools/pack/platforms.mjs`);
+  await packAll(folder, { only: ["cli"], fast: true, platform: ownPlatform });
+  await npmInstall(project, fs.globSync(join(folder, "*.tgz")));
+  const env = { CORVO_CACHE_DIR: newFolder(), PATH: dirname(process.execPath) };
+  for (const store of ["segments", "level"])
+    await expectJobsToSurviveKill([join(project, "node_modules/.bin/corvo")], env, store);
+});
+
+describe.runIf(isLinuxX64)("the packages", () => {
   beforeAll(async () => {
     if (process.env.CORVO_TEST_PACKAGES) return;
     // `tools/pack.mjs` would first rebuild a checkout that has changed, while other tests are using the bundles.
     const { packAll } = await import(`${root}tools/pack/packages.mjs`);
-    await packAll(packages, { fast: !longProof });
+    await packAll(packages, longProof ? {} : { fast: true, platform: "linux-x64" });
   }, 900_000);
 
   test("include every file that a release uploads, and name Node in their licences and SBOM", async () => {
     const { filesOf } = await import(`${root}tools/release-steps.mjs`);
-    expect(fs.readdirSync(packages)).toEqual(expect.arrayContaining(Object.values<string[]>(filesOf(version)).flat()));
+    const files = Object.values<string[]>(filesOf(version))
+      .flat()
+      .filter((file) => longProof || !file.includes("/"));
+    expect(fs.readdirSync(packages, { recursive: true })).toEqual(expect.arrayContaining(files));
     expect(fs.readFileSync(`${corvo}-LICENSES.txt`, "utf8")).toContain("Node.js is licensed for use as follows");
     const { components } = JSON.parse(fs.readFileSync(`${corvo}-sbom.cdx.json`, "utf8"));
     expect(components.map(({ name }: { name: string }) => name)).toEqual(
@@ -96,11 +157,96 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
     },
   );
 
-  test("need no newer glibc than the wheel's tag promises", () => {
-    // The executable contains the native addons uncompressed, so this also finds the versions that they need.
-    const found = execFileSync("grep", ["-aoE", "GLIBC_2\\.[0-9]+", corvo], { encoding: "utf8", env: { LC_ALL: "C" } });
-    const minor = Math.max(...found.match(/\d+$/gm)!.map(Number));
-    expect(fs.readdirSync(packages)).toContain(`corvo_server-${version}-py3-none-manylinux_2_${minor}_x86_64.whl`);
+  test.each([["x86_64", "."], ...(longProof ? [["aarch64", "linux-arm64"]] : [])])(
+    "need no newer glibc than the wheel's tag promises: %s",
+    (machine, subfolder) => {
+      const folder = join(packages, subfolder);
+      // The executable contains the native addons uncompressed, so this also finds the versions that they need.
+      const newest = (prefix: string): number => {
+        const options = { encoding: "utf8", env: { LC_ALL: "C" } } as const;
+        const found = execFileSync("grep", ["-aoE", `${prefix}\\.[0-9]+`, join(folder, "corvo")], options);
+        return Math.max(...found.match(/\d+$/gm)!.map(Number));
+      };
+      const wheel = `corvo_server-${version}-py3-none-manylinux_2_${newest("GLIBC_2")}_${machine}.whl`;
+      expect(fs.readdirSync(folder)).toContain(wheel);
+      expect(newest("GLIBCXX_3.4")).toBeLessThanOrEqual(29); // Systems with glibc 2.34 have the library of GCC 11.
+    },
+  );
+
+  test.runIf(longProof)("include a launcher for the registry, which depends on every executable", async () => {
+    const archive = join(packages, `registry/corvo-cli-${version}.tgz`);
+    const manifest = JSON.parse(await succeed(["tar", "-xzOf", archive, "package/package.json"], process.env));
+    expect(manifest.optionalDependencies).toEqual({
+      "@corvo/cli-linux-x64": version,
+      "@corvo/cli-linux-arm64": version,
+    });
+  });
+
+  describe.runIf(longProof)("for Linux on ARM64, under qemu-user", () => {
+    const folder = join(packages, "linux-arm64");
+    const executable = join(folder, "corvo");
+
+    async function emulate(program: string, store: string): Promise<void> {
+      const debian = await unpackDebian("qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross");
+      const qemu = [join(debian.folder, "usr/bin/qemu-aarch64"), "-L", join(debian.folder, "usr/aarch64-linux-gnu")];
+      const env = { CORVO_CACHE_DIR: newFolder(), LD_LIBRARY_PATH: debian.env.LD_LIBRARY_PATH };
+      await expectJobsToSurviveKill([...qemu, program], env, store);
+    }
+
+    test("the executable keeps jobs through a kill", () => emulate(executable, "segments"));
+
+    test("the wheel has the same executable, which keeps jobs through a kill with LevelDB too", async () => {
+      const target = newFolder();
+      const flags = ["--no-index", "--only-binary=:all:", "--platform=manylinux_2_34_aarch64", "--target", target];
+      await succeed([await preparePython(), "-m", "pip", "install", ...flags, "-f", folder, "corvo-server"]);
+      await succeed(["cmp", executable, join(target, "bin/corvo")]);
+      await emulate(join(target, "bin/corvo"), "level");
+    });
+
+    test("the npm package has the same executable, and installs only on ARM64", async () => {
+      const [project, archive] = [newFolder(), join(folder, `corvo-cli-linux-arm64-${version}.tgz`)];
+      await expect(npmInstall(project, [archive])).rejects.toThrow(/EBADPLATFORM.*"cpu":"arm64"/s);
+      await npmInstall(project, ["--force", archive]);
+      await succeed(["cmp", executable, join(project, "node_modules/@corvo/cli-linux-arm64/corvo")]);
+    });
+  });
+
+  describe("the portable build", () => {
+    let project: string;
+    let launcher: string;
+    const env = { CORVO_CACHE_DIR: join(top, "portable-cache"), PATH: dirname(process.execPath) };
+    const onMacOs = { ...env, NODE_OPTIONS: `--require ${import.meta.dirname}/as-macos.cjs` };
+    beforeAll(async () => {
+      project = await installPortable();
+      launcher = join(project, "node_modules/.bin/corvo");
+    });
+
+    test("keeps jobs through a kill", () => expectJobsToSurviveKill([launcher], env, "segments"));
+
+    test.each(scaled(["level"], ["level", "segments"]))(
+      "keeps jobs through a kill with the fallbacks for macOS, and the store %s",
+      (store) => expectJobsToSurviveKill([launcher], onMacOs, store),
+    );
+
+    test("serves the test helpers, and has the command codeq and the addons for Alpine", async () => {
+      fs.writeFileSync(join(project, "example.mjs"), testingExample);
+      expect(await succeed(["node", "example.mjs"], onMacOs, project)).toBe("scheduled\npending\n");
+      expect(await succeed([join(project, "node_modules/.bin/codeq"), "--help"], env)).toContain("codeq");
+      const index = fs.readFileSync(join(project, "node_modules/@corvo/cli/portable/index"), "utf8");
+      for (const addon of ["darwin-arm64", "linuxmusl-x64", "linuxmusl-arm64", "classic-level.musl"])
+        expect(index).toContain(`/${addon}.node`);
+    });
+
+    test.each([
+      ["darwin", /needs Node.js 24 or newer on this machine, but this is Node.js 20.*\nhint: +Upgrade Node.js \(/],
+      ["linux", /needs Node.js 24.*\nhint: .* or install @corvo\/cli-linux-x64/],
+      ["win32", /do not run on Windows itself.\nhint: .*WSL 2/],
+      ["freebsd", /does not run on freebsd-x64. It supports Linux and macOS/],
+    ])("says what to do with Node 20 on %s", async (platform, message) => {
+      const pretend = `data:text/javascript,Object.defineProperty(process,"platform",{value:"${platform}"})`;
+      const result = await run([await prepareNode20(), "--import", pretend, launcher, "version"], env);
+      expect(result).toEqual({ code: 1, stdout: "", stderr: expect.stringMatching(message) });
+    });
   });
 
   describe("the executable's cache folder", () => {
@@ -306,9 +452,10 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       const machine = await newMachine(await npm());
       const { folder, env } = machine;
       await followTutorial("typescript", machine);
-      const [, example] = /```ts\n(.*?)```/s.exec(fs.readFileSync(`${root}packages/testing/README.md`, "utf8"))!;
-      fs.writeFileSync(join(folder, "example.js"), example);
+      fs.writeFileSync(join(folder, "example.js"), testingExample);
       expect(await succeed(["node", "example.js"], env, folder)).toBe("scheduled\npending\n");
+
+      await succeed([process.execPath, which("npm"), "ci", "--dry-run"], env, folder);
 
       const launcher = join(folder, "node_modules/.bin/corvo");
       expect(await succeed([join(folder, "node_modules/.bin/codeq"), "--help"], env)).toContain("codeq");
@@ -325,11 +472,6 @@ describe.runIf(process.platform === "linux" && process.arch === "x64")("the pack
       worker.child.kill("SIGTERM"); // The kernel can merge two equal signals, but not two different ones.
       fs.writeFileSync(join(folder, "finish"), "");
       expect((await worker.result).code).toBe(0);
-
-      const onMac = 'data:text/javascript,Object.defineProperty(process,"platform",{value:"darwin"})';
-      expect((await run(["node", "--import", onMac, launcher], env)).stderr).toMatch(/darwin-x64. It supports Linux/);
-      fs.renameSync(join(folder, "node_modules/@corvo/cli-linux-x64"), join(folder, "removed"));
-      expect((await run([launcher], env)).stderr).toMatch(/@corvo\/cli-linux-x64.* is not installed/);
     }, 600_000);
 
     test("for Python works without Node or a registry, and the test helper finds the server", async () => {

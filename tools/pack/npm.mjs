@@ -1,15 +1,17 @@
 // Builds the packages for npm. Each function writes its archives to `folder`. `level` is gzip's level, from 0 to 9.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { createWriteStream } from "node:fs";
+import { createWriteStream, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
 import { buildSync } from "esbuild";
 import { root } from "../lib.mjs";
-import { executableFiles, platformName, platforms, supportedPlatform } from "./executable.mjs";
+import { assetComponents, assetLicences, buildAssets } from "./assets.mjs";
+import { executableFiles } from "./executable.mjs";
 import { componentsOf, licencesOf, placesOf } from "./npm-components.mjs";
 import { copyDeclarations, entryPointFields, generatedFolder } from "./npm-entry-points.mjs";
+import { ownPlatform, platforms, registrySubfolder } from "./platforms.mjs";
 import { packedReadme } from "./readme.mjs";
 import { contentsOf, readJson, version } from "./sbom.mjs";
 import { listFiles, staged } from "./stage.mjs";
@@ -58,30 +60,49 @@ export function packTesting(folder, level) {
   });
 }
 
-/** `@corvo/cli`, which is only a launcher, and the package with this platform's executable from `folder`. */
-export async function packCli(folder, level) {
-  const platform = supportedPlatform();
-  await pack(folder, level, ({ copy, write }) => {
-    for (const file of ["launcher.cjs", "platforms.json"]) copy(`packages/cli/install/${file}`, file);
+/**
+ * `@corvo/cli`, with the launcher and the portable build. `npm ci` fails if an optional dependency does not exist, so the
+ * archive at the top of `folder` depends only on the executable next to it. Unless `platform` is given, a second archive
+ * for the registry depends on all executables.
+ */
+export async function packCli(folder, level, platform) {
+  const assets = await buildAssets((path) => /darwin|linux(musl)?-(arm64|x64)/.test(path));
+  const all = Object.keys(platforms);
+  const own = all.filter((name) => name === (platform ?? ownPlatform));
+  await packLauncher(folder, level, assets, own);
+  if (platform !== undefined) return;
+  mkdirSync(join(folder, registrySubfolder), { recursive: true });
+  await packLauncher(join(folder, registrySubfolder), level, assets, all);
+}
+
+function packLauncher(folder, level, assets, executables) {
+  return pack(folder, level, ({ copy, write }) => {
+    for (const file of ["launcher.cjs", "unpack.cjs", "platforms.json"]) copy(`packages/cli/install/${file}`, file);
+    for (const [name, content] of Object.entries(assets)) write(`portable/${name}`, content);
     for (const program of ["corvo", "codeq"])
       write(`${program}.cjs`, `#!/usr/bin/env node\nrequire("./launcher.cjs")("${program}");\n`, 0o755);
     copy("packages/cli/PACKAGE.md", "README.md");
-    write("sbom.cdx.json", contentsOf({ name: "@corvo/cli", version }, []));
+    write("LICENSES.txt", assetLicences());
+    write("sbom.cdx.json", contentsOf({ name: "@corvo/cli", version }, assetComponents()));
     return {
       name: "@corvo/cli",
       description: "The server, dashboard and command line of Corvo, a durable job queue",
       bin: { corvo: "corvo.cjs", codeq: "codeq.cjs" },
-      optionalDependencies: Object.fromEntries(Object.keys(platforms).map((name) => [`@corvo/cli-${name}`, version])),
+      optionalDependencies: Object.fromEntries(executables.map((name) => [`@corvo/cli-${name}`, version])),
     };
   });
-  await pack(folder, level, ({ copy }) => {
+}
+
+/** `@corvo/cli-PLATFORM`, with the executable from `folder`. */
+export function packCliExecutable(folder, level, platform) {
+  return pack(folder, level, ({ copy }) => {
     copy(join(folder, executableFiles.program), "corvo");
     copy(join(folder, executableFiles.licences), "LICENSES.txt");
     copy(join(folder, executableFiles.sbom), "sbom.cdx.json");
     return {
-      name: `@corvo/cli-${platformName}`,
-      description: `The Corvo executable for ${platform.description}. Install @corvo/cli to use it.`,
-      ...platform.npm,
+      name: `@corvo/cli-${platform}`,
+      description: `The Corvo executable for ${platforms[platform].description}. Install @corvo/cli to use it.`,
+      ...platforms[platform].npm,
       preferUnplugged: true, // Yarn cannot run an executable from inside a zip file.
     };
   });
@@ -95,7 +116,8 @@ function pack(folder, level, fill) {
     stage.write("package.json", { name, version, license: "Apache-2.0", engines: { node: ">=20.19" }, ...fields });
     // `npm pack` writes the same archive, but it always uses the slowest level of compression.
     const files = listFiles(stage.folder).map((path) => `package/${path}`);
-    const tar = spawn("tar", ["-cf", "-", ...files], { cwd: dirname(stage.folder), stdio: ["ignore", "pipe", 2] });
+    const env = { ...process.env, COPYFILE_DISABLE: "1" }; // On macOS, tar would add files with extended attributes.
+    const tar = spawn("tar", ["-cf", "-", ...files], { cwd: dirname(stage.folder), env, stdio: ["ignore", "pipe", 2] });
     const archive = createWriteStream(join(folder, `${name.replace("@corvo/", "corvo-")}-${version}.tgz`));
     const gzip = createGzip({ level, chunkSize: 1 << 20 });
     const [[code]] = await Promise.all([once(tar, "close"), pipeline(tar.stdout, gzip, archive)]);

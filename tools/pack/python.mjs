@@ -6,7 +6,8 @@ import { zipSync } from "fflate";
 import { oldestDependencies, prepare as preparePython } from "../../sdks/python/environment.mjs";
 import { root, run } from "../lib.mjs";
 import { requirePython } from "../toolchain.mjs";
-import { executableFiles, supportedPlatform } from "./executable.mjs";
+import { executableFiles } from "./executable.mjs";
+import { platforms } from "./platforms.mjs";
 import { packedReadme } from "./readme.mjs";
 import { component, contentsOf, version } from "./sbom.mjs";
 import { staged } from "./stage.mjs";
@@ -36,8 +37,8 @@ export async function packPython(folder) {
  * Writes the wheel of `corvo-server` with the executable from `folder`. It has no Python code: pip copies the
  * executable into the environment's `bin` folder. See https://packaging.python.org/specifications/binary-distribution-format/.
  */
-export function packServerWheel(folder, level) {
-  const tag = `py3-none-${supportedPlatform().wheel}`;
+export function packServerWheel(folder, level, platform) {
+  const tag = `py3-none-${platforms[platform].wheel}`;
   const name = `corvo_server-${version}`;
   const read = (file) => readFileSync(join(folder, file));
   const script = `${name}.data/scripts/corvo`;

@@ -123,7 +123,8 @@ export const parts = {
     files: /^conformance\/outbox\//,
   },
   install: {
-    about: "the executable, the packages for npm, PyPI and Go, the container image, and the tutorials",
+    about:
+      "the executables (ARM64 under qemu), the packages for npm, PyPI and Go, the container image, and the tutorials",
     files: /^conformance\/install\//,
     longOnly: true,
   },

@@ -1,16 +1,26 @@
-// This file is all that the published `@corvo/cli` runs. The executable is in a separate package for each platform,
-// and the package manager installs the matching package as an optional dependency, so no install script is needed.
-// The launcher runs on the user's Node, which may be as old as Node 20.
+// The entry point of the published `@corvo/cli`. The executable is in a separate package for each platform, and the
+// package manager installs the matching package as an optional dependency, so no install script is needed. Without
+// an executable, the launcher runs the portable build on the user's own Node. That build is part of `@corvo/cli`,
+// because a package cannot ask to be installed only where the others are not.
+//
+// The launcher itself must work on a Node as old as Node 20.
 const { spawn } = require("node:child_process");
-const { existsSync } = require("node:fs");
+const { existsSync, readFileSync } = require("node:fs");
 const { constants } = require("node:os");
+const { join } = require("node:path");
 const platforms = require("./platforms.json");
 
 const forwardedSignals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2"];
+const platformName = `${process.platform}-${process.arch}`;
 
-/** Runs the executable as `program`, which is "corvo" or "codeq", with the arguments of this process. */
+/** Runs `program`, which is "corvo" or "codeq", with the arguments of this process. */
 module.exports = function launch(program) {
   const executable = findExecutable();
+  if (executable === undefined) runPortable(program);
+  else runExecutable(executable, program);
+};
+
+function runExecutable(executable, program) {
   const args = process.argv.slice(2);
   // From Node 22.15 on, the executable can replace this process, and then it receives every signal directly.
   process.execve?.(executable, [program, ...args], process.env);
@@ -24,25 +34,40 @@ module.exports = function launch(program) {
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   });
-};
+}
+
+function runPortable(program) {
+  if (process.platform === "win32")
+    fail(
+      "Corvo's server and command line do not run on Windows itself.",
+      "Install them inside WSL 2 (https://learn.microsoft.com/windows/wsl/install). An application on Windows can connect to that server.",
+    );
+  // The libraries for SQLite and LevelDB have native addons only for these platforms.
+  if (!/^(darwin|linux)-(arm64|x64)$/.test(platformName))
+    fail(
+      `Corvo does not run on ${platformName}. It supports Linux and macOS, on x64 and ARM64.`,
+      "Run the server on another machine. The SDK can connect to it from here.",
+    );
+  if (Number.parseInt(process.versions.node, 10) < 24)
+    fail(
+      `Corvo needs Node.js 24 or newer on this machine, but this is Node.js ${process.versions.node}.`,
+      canRunExecutable()
+        ? `Upgrade Node.js, or install @corvo/cli-${platformName}, which has its own Node.js. npm leaves that package out with --omit=optional.`
+        : "Upgrade Node.js (https://nodejs.org/en/download). The SDK does not need the upgrade.",
+    );
+  require("./unpack.cjs")(program, (asset) => readFileSync(join(__dirname, "portable", asset)));
+}
+
+/** Alpine can have a stand-in for glibc's loader, which is not enough for the executable. */
+function canRunExecutable() {
+  return platformName in platforms && existsSync(platforms[platformName].loader) && !existsSync("/etc/alpine-release");
+}
 
 function findExecutable() {
-  const name = `${process.platform}-${process.arch}`;
-  const platform = platforms[name];
-  if (platform === undefined || !existsSync(platform.loader)) {
-    const supported = Object.values(platforms).map(({ description }) => description);
-    fail(
-      `Corvo has no executable for ${name}${platform ? " without glibc" : ""}. It supports ${supported.join(", ")}.`,
-      "Run the server in a container or on another machine. The SDK can connect to it from here.",
-    );
-  }
   try {
-    return require.resolve(`@corvo/cli-${name}/corvo`);
+    return canRunExecutable() ? require.resolve(`@corvo/cli-${platformName}/corvo`) : undefined;
   } catch {
-    fail(
-      `The package @corvo/cli-${name}, which contains the Corvo executable, is not installed.`,
-      "Install it together with @corvo/cli, and do not pass --omit=optional to npm.",
-    );
+    return undefined;
   }
 }
 

@@ -78,6 +78,8 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
 }
 
 async function startProcess(flags: Record<string, string>): Promise<{ url: string; stop(): Promise<void> }> {
+  if (process.platform === "win32")
+    throw new Error("Corvo's server does not run on Windows itself. Run these tests inside WSL 2.");
   const program = process.env.CORVO_BIN || "corvo";
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   const child = spawn(program, ["dev", "--virtual-clock", "-o", "json", ...args], {

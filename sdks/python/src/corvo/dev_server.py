@@ -35,7 +35,8 @@ def _program() -> str:
     if not found:
         raise RuntimeError(
             "Cannot find the corvo executable. Install the corvo-server package with pip, "
-            "or set CORVO_BIN to the path of the executable."
+            "or set CORVO_BIN to the path of the executable. That package does not exist for macOS and Alpine: "
+            "there, install Node.js 24 and run `npm install --global @corvo/cli`. On Windows, run the tests in WSL."
         )
     return found
 
