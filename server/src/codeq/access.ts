@@ -1,3 +1,5 @@
+// Authenticates and authorizes the callers of the codeQ-compatible API, and applies codeQ's rate limits.
+
 import { hash } from "node:crypto";
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
@@ -22,23 +24,25 @@ import { CodeqCaller, eventTypesOf, namespaceOfToken, workerScopes } from "./cal
 import type { CodeqMetrics } from "./metrics.js";
 import { staticTokensOf, verifierOf } from "./tokens.js";
 
-/** Whose token a method needs. */
+/** The kind of token that a method needs. */
 type Kind = "producer" | "worker" | "either" | "admin";
 
-interface Need {
+/** What a method requires of its caller. */
+interface Requirement {
   kind: Kind;
-  /** Of workers. */
+  /** The scope that a worker's token must have. */
   scope?: string;
+  /** The rate limit that the method counts against. */
   limit?: "producer" | "worker" | "admin";
 }
 
 const { method: task } = TaskService;
 const { method: operation } = OperationService;
-const claim: Need = { kind: "worker", scope: "codeq:claim", limit: "worker" };
-const result: Need = { kind: "worker", scope: "codeq:result" };
-const subscribe: Need = { kind: "worker", scope: "codeq:subscribe" };
+const claim: Requirement = { kind: "worker", scope: "codeq:claim", limit: "worker" };
+const result: Requirement = { kind: "worker", scope: "codeq:result" };
+const subscribe: Requirement = { kind: "worker", scope: "codeq:subscribe" };
 
-const needs = new Map<string, Need>([
+const needs = new Map<string, Requirement>([
   [methodPath(task.createTask), { kind: "producer", limit: "producer" }],
   [methodPath(task.createTasks), { kind: "producer", limit: "producer" }],
   [methodPath(task.claimTask), claim],
@@ -50,8 +54,8 @@ const needs = new Map<string, Need>([
   [methodPath(task.submitResults), result],
   [methodPath(task.getTask), { kind: "either" }],
   [methodPath(task.getTaskResult), { kind: "either" }],
-  ...SubscriptionService.methods.map((method): [string, Need] => [methodPath(method), subscribe]),
-  ...OperationService.methods.map((method): [string, Need] => [methodPath(method), { kind: "admin" }]),
+  ...SubscriptionService.methods.map((method): [string, Requirement] => [methodPath(method), subscribe]),
+  ...OperationService.methods.map((method): [string, Requirement] => [methodPath(method), { kind: "admin" }]),
   [methodPath(operation.cleanUpTasks), { kind: "admin", limit: "admin" }],
   [methodPath(operation.getRaftStatus), { kind: "either" }],
 ]);
@@ -62,17 +66,17 @@ const limited: Readonly<Record<"producer" | "worker" | "admin", LimitedOperation
   admin: "cleanup",
 };
 
-/** What a credential of Corvo must allow for as long as its stream is open. */
+/** The access that a Corvo credential must keep for as long as its stream is open. */
 export const streamAccess = {
   producer: accessOf(WorkerService.method.enqueue, restExtensions),
   worker: accessOf(WorkerService.method.fetch, restExtensions),
 };
 
-/** How long a verified token is accepted without another look. */
+/** How long a verified token is accepted before it is verified again. */
 const knownMs = 60_000;
 const knownMax = 10_000;
 
-/** See `TokenVerifier`. */
+/** A token to verify, and whether the verifier may wait for the provider's signing keys. */
 interface Check {
   token: string;
   mayWait: boolean;
@@ -84,13 +88,13 @@ interface Known {
 }
 
 /**
- * Authenticates callers of codeQ's API: by the tokens of its settings, or else by the credentials of Corvo. The answers
- * are codeQ's.
+ * Authenticates callers of the codeQ API, either by the tokens that the codeQ settings describe or by Corvo's own
+ * credentials. Errors use codeQ's messages.
  */
 export class CodeqAccess {
   private readonly producer: TokenVerifier | undefined;
   private readonly worker: TokenVerifier | undefined;
-  /** Hashes of those of producers and workers alike. */
+  /** The hashes of the static tokens of both producers and workers. */
   private readonly staticTokens: ReadonlySet<string>;
   private readonly known = new Map<string, Known>();
   readonly buckets: Readonly<Record<"producer" | "worker" | "admin" | "webhook", Buckets>>;
@@ -114,18 +118,21 @@ export class CodeqAccess {
     };
   }
 
-  /** `usual`: authenticates callers of all other methods, and those with a credential of Corvo. */
+  /**
+   * Wraps the server's authentication. `usual` still handles all other methods, and codeQ callers with a Corvo
+   * credential.
+   */
   before(usual: Authenticate): Authenticate {
     return (header, path, peer, call) => {
       const need = needs.get(path);
       if (need === undefined) return usual(header, path, peer, call);
       if (this.needsToken(header, path)) return this.admit(need, header, peer);
       const who = usual(header, path, peer, call);
-      return who instanceof Promise ? who.then(ofCorvo) : ofCorvo(who);
+      return who instanceof Promise ? who.then(asCodeqCaller) : asCodeqCaller(who);
     };
   }
 
-  /** Reports whether a request is authenticated by a token of codeQ's settings instead of a credential of Corvo. */
+  /** Reports whether a request is authenticated by a codeQ token instead of a Corvo credential. */
   needsToken(header: (name: string) => string | undefined, path: string): boolean {
     const need = needs.get(path);
     return need !== undefined && this.hasTokens(need.kind) && (header("x-api-key") ?? "") === "";
@@ -144,7 +151,7 @@ export class CodeqAccess {
   }
 
   private async admit(
-    { kind, scope, limit }: Need,
+    { kind, scope, limit }: Requirement,
     header: (name: string) => string | undefined,
     peer: string,
   ): Promise<CodeqCaller | RpcError> {
@@ -152,7 +159,7 @@ export class CodeqAccess {
       const token = bearerOf(header("authorization"));
       this.rejectGuesses(token, header, peer);
       const caller = await this.callerOf(kind, token, isAdministrator(header("x-role")), peer);
-      // Only valid tokens have buckets: a client that invents tokens cannot fill the memory with them.
+      // Only valid tokens get a bucket, so that a client cannot fill the memory by inventing tokens.
       const buckets = limit && this.buckets[limit];
       const refusal = buckets?.isOn ? buckets.refusal(this.bucketOf(token), limited[limit!]) : undefined;
       if (refusal !== undefined) return refusal;
@@ -164,8 +171,8 @@ export class CodeqAccess {
     }
   }
 
-  /** Who opened a stream with this token. Throws if it is refused. */
-  async ofStream(kind: "producer" | "worker", token: string, call: Call): Promise<CodeqCaller> {
+  /** Authenticates the token that opens a stream, and returns the caller. Throws if the token is rejected. */
+  async authenticateStream(kind: "producer" | "worker", token: string, call: Call): Promise<CodeqCaller> {
     try {
       if (!this.hasTokens(kind)) return await this.withKey(kind, token, call);
       this.rejectGuesses(token, (name) => call.header(name), call.peer);
@@ -177,36 +184,40 @@ export class CodeqAccess {
   }
 
   /**
-   * Static tokens can be short, so those who guess them are blocked like those who guess keys of Corvo. Synchronous, because
-   * requests that come together would otherwise all be checked before the first one counts.
+   * Blocks clients that guess static tokens, which can be short, in the same way as clients that guess API keys. This
+   * must be synchronous, because concurrent requests would otherwise all be checked before the first one is counted.
    */
   private rejectGuesses(token: string, header: (name: string) => string | undefined, peer: string): void {
     const isBlocked = this.guard.blocked(header, peer);
     if (isBlocked !== undefined) throw isBlocked;
-    // A JWT is no guess: all of a provider become invalid when it replaces its keys.
+    // An invalid JWT does not count as a guess, because all of a provider's tokens become invalid when it rotates its
+    // keys.
     if (!isJwt(token) && !this.staticTokens.has(hashOf(token))) this.guard.noteWrong(token, header, peer);
   }
 
-  /** For a valid token. Without the signature of a JWT: its holder can write that in many ways, which all are valid. */
+  /**
+   * Returns the rate limit key of a valid token. It omits a JWT's signature, because the holder can encode that in many
+   * valid ways.
+   */
   private bucketOf(token: string): string {
     const whole = hashOf(token);
     return this.staticTokens.has(whole) ? whole : hashOf(token.split(".", 2).join("."));
   }
 
-  /** Who opened a stream with a credential of Corvo. It is admitted like a call that has it in its header. */
+  /** Authenticates a stream that was opened with a Corvo credential, as if the credential had been sent in a header. */
   private async withKey(kind: "producer" | "worker", key: string, call: Call): Promise<CodeqCaller> {
     const header = (name: string): string | undefined => (name === "x-api-key" ? key : call.header(name));
     const who = await this.guard.admit(header, call.peer, streamAccess[kind], call);
     if (who instanceof RpcError) throw who;
-    return ofCorvo(who) as CodeqCaller;
+    return asCodeqCaller(who) as CodeqCaller;
   }
 
-  private async callerOf(kind: Kind, token: string, saysAdmin: boolean, peer: string): Promise<CodeqCaller> {
-    const key = `${kind} ${saysAdmin} ${token}`;
+  private async callerOf(kind: Kind, token: string, hasAdminHeader: boolean, peer: string): Promise<CodeqCaller> {
+    const key = `${kind} ${hasAdminHeader} ${token}`;
     const known = this.known.get(key);
     if (known !== undefined && known.untilMs > this.nowMs()) return known.caller;
     const caller = await this.guard.providerWaits.during(peer, (mayWait) =>
-      this.verify(kind, { token, mayWait }, saysAdmin),
+      this.verify(kind, { token, mayWait }, hasAdminHeader),
     );
     if (this.known.size >= knownMax) this.known.clear();
     const { expiresAtMs } = caller.identity;
@@ -215,13 +226,13 @@ export class CodeqAccess {
     return caller;
   }
 
-  private async verify(kind: Kind, check: Check, saysAdmin: boolean): Promise<CodeqCaller> {
+  private async verify(kind: Kind, check: Check, hasAdminHeader: boolean): Promise<CodeqCaller> {
     switch (kind) {
       case "producer":
         return this.asProducer(await verified(this.producer, check));
       case "admin": {
         const found = await verified(this.producer, check);
-        if (!this.mayAdminister(found, saysAdmin)) throw rejected("UNAUTHENTICATED", "unauthorized. Admin only");
+        if (!this.mayAdminister(found, hasAdminHeader)) throw rejected("UNAUTHENTICATED", "unauthorized. Admin only");
         return this.asProducer(found, "operator");
       }
       case "worker":
@@ -253,11 +264,11 @@ export class CodeqAccess {
     }
   }
 
-  private mayAdminister({ scopes, claims }: VerifiedToken, saysAdmin: boolean): boolean {
+  private mayAdminister({ scopes, claims }: VerifiedToken, hasAdminHeader: boolean): boolean {
     const { role } = claims;
     const hasRole = typeof role === "string" && role !== "";
     if (scopes.includes("codeq:admin") || (hasRole && isAdministrator(role))) return true;
-    return this.settings.isDevelopment && !hasRole && saysAdmin;
+    return this.settings.isDevelopment && !hasRole && hasAdminHeader;
   }
 
   private asProducer(found: VerifiedToken, role = "worker"): CodeqCaller {
@@ -292,7 +303,7 @@ async function verified(verifier: TokenVerifier | undefined, { token, mayWait }:
   }
 }
 
-/** The token may be valid: for example, its provider is down. */
+/** Reports whether an error leaves open whether the token is valid, for example because its provider is down. */
 function isUndecided(cause: unknown): boolean {
   return cause instanceof RpcError && cause.reason !== "UNAUTHENTICATED";
 }
@@ -313,11 +324,14 @@ function isAdministrator(role: string | undefined): boolean {
   return role?.trim().toUpperCase() === "ADMIN";
 }
 
-/** Each is valid until its identity changes. */
+/** Caches the codeQ caller for each Corvo principal. An entry is valid until the principal's identity changes. */
 const callers = new WeakMap<Principal, CodeqCaller>();
 
-/** A caller with a credential of Corvo may do what its role allows, within its namespace. */
-function ofCorvo(who: unknown): unknown {
+/**
+ * Converts a Corvo principal to a codeQ caller, which may do what its role allows within its own namespace. Errors pass
+ * through.
+ */
+function asCodeqCaller(who: unknown): unknown {
   if (!(who instanceof Principal)) return who;
   const known = callers.get(who);
   if (known?.edition === who.identity.edition) return known;

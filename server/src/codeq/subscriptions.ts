@@ -1,3 +1,5 @@
+// Implements codeQ's subscriptions, with which workers ask to be notified over HTTP when tasks are ready.
+
 import type { ServiceImpl } from "@connectrpc/connect";
 import type { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
 import { limits, parseHttpUrl } from "@corvo/protocol";
@@ -12,7 +14,7 @@ import { hostCheck } from "../features/webhooks/addresses.js";
 import { callOf } from "../util/call-context.js";
 import { wholeSeconds } from "../util/times.js";
 import { codeqCaller } from "./caller.js";
-import { wrong } from "./create.js";
+import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { queueOf } from "./task.js";
 
@@ -21,15 +23,15 @@ const intervalSecondsMax = 86_400;
 export const subscriptionService = (deps: CodeqDeps): ServiceImpl<typeof SubscriptionService> => ({
   async subscribe({ callbackUrl, eventTypes, deliveryMode, groupId, minIntervalSeconds, ttlSeconds }, context) {
     const call = callOf(context);
-    if (callbackUrl === "") throw wrong("invalid body");
+    if (callbackUrl === "") throw invalidRequest("invalid body");
     const url = callbackUrl.length > limits.webhookUrlBytesMax ? undefined : parseHttpUrl(callbackUrl);
-    if (url === undefined) throw wrong("invalid callback url");
+    if (url === undefined) throw invalidRequest("invalid callback url");
     const blocked = hostCheck(deps.options)?.(url.hostname);
-    if (blocked !== undefined) throw wrong(`invalid callback url: ${blocked}`);
+    if (blocked !== undefined) throw invalidRequest(`invalid callback url: ${blocked}`);
     const mode = deliveryMode === "" ? "fanout" : deliveryMode;
-    if (mode !== "fanout" && mode !== "group" && mode !== "hash") throw wrong("invalid deliveryMode");
-    if (mode === "group" && groupId === "") throw wrong("groupId is required");
-    if (isLong(groupId)) throw wrong(`groupId is longer than ${limits.queueNameBytesMax} bytes`);
+    if (mode !== "fanout" && mode !== "group" && mode !== "hash") throw invalidRequest("invalid deliveryMode");
+    if (mode === "group" && groupId === "") throw invalidRequest("groupId is required");
+    if (isLong(groupId)) throw invalidRequest(`groupId is longer than ${limits.queueNameBytesMax} bytes`);
     const commands = commandsFor(call, eventTypes);
     const spec: SubscriptionSpec = {
       api: "codeq",
@@ -54,24 +56,31 @@ export const subscriptionService = (deps: CodeqDeps): ServiceImpl<typeof Subscri
   },
 });
 
-/** Workers hear only of what they may claim. */
+/**
+ * Returns the commands to subscribe to, where an empty list means all. A worker may subscribe only to commands that it
+ * may claim.
+ */
 function commandsFor(call: Call, asked: readonly string[]): string[] {
   const { eventTypes } = codeqCaller(call).rights;
   const all = eventTypes.includes("*");
   if (asked.length > limits.fetchQueuesMax)
-    throw wrong(
+    throw invalidRequest(
       `a subscription can list at most ${limits.fetchQueuesMax} eventTypes; split them over several subscriptions`,
     );
   const wanted = asked.filter((one) => one.trim() !== "");
-  if (wanted.some(isLong)) throw wrong(`an event type is longer than ${limits.queueNameBytesMax} bytes`);
+  if (wanted.some(isLong)) throw invalidRequest(`an event type is longer than ${limits.queueNameBytesMax} bytes`);
   if (!all && wanted.some((one) => !eventTypes.includes(one))) throw rejected("FORBIDDEN", "event type not allowed");
   const commands = wanted.length > 0 ? wanted : all ? [] : [...eventTypes];
-  // The default tenant has no prefix, so `acme::mail` would be a queue of acme.
+  // The default tenant's queues have no prefix, so a command such as `acme::mail` would name a queue of the tenant
+  // `acme`.
   if (commands.some((one) => tenantPrefix(one) !== "")) throw rejected("FORBIDDEN", "event type not allowed");
   return commands;
 }
 
-/** Each renewal writes the whole subscription again. */
+/**
+ * Reports whether a name is too long. Names are limited because each renewal writes the whole subscription to the log
+ * again.
+ */
 function isLong(name: string): boolean {
   return Buffer.byteLength(name) > limits.queueNameBytesMax;
 }

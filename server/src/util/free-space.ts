@@ -7,7 +7,7 @@ import { sharedRun } from "./shared-run.js";
 
 const readers = new Map<string, () => Promise<number>>();
 
-/** Bytes that this process can still write to the disk of a directory. */
+/** Returns how many bytes this process can still write to a directory's disk. */
 export function freeBytesOf(directory: string): Promise<number> {
   let reader = readers.get(directory);
   if (reader === undefined) readers.set(directory, (reader = sharedRun(() => readFreeBytes(directory))));
