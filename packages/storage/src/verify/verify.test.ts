@@ -159,7 +159,7 @@ describe("verify", () => {
       });
       const unlock = await lockDirectory(root);
       await storage.log.append({ entries: sampleEntries(1, 9, 1) });
-      await expect(verifyDataDirectory(root)).rejects.toThrow(/in use by process/);
+      await expect(verifyDataDirectory(root)).rejects.toThrow(/in use by (another )?process/);
       await storage.close();
       unlock();
       const report = await verifyDataDirectory(root, { repair: true });
