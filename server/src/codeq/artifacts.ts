@@ -145,7 +145,7 @@ function planArtifacts(
       throw invalidRequest(
         `artifact "${name}": too large for a cluster to store with the task; send a URL instead, or set localArtifactsDir to a directory that all nodes share`,
       );
-    if (files.some((file) => file.path === path))
+    if (files.some((file) => isSameFile(file.path, path)))
       throw invalidRequest(`artifact "${name}": another artifact has the same name`);
     files.push({ name, path, content });
     artifacts.push({ name, url: pathToFileURL(path).href });
@@ -191,4 +191,9 @@ function notWritten(name: string, cause: unknown): RpcError {
     code === "ENOSPC" || code === "EDQUOT" ? "DISK_FULL" : "INVALID_VALUE",
     `artifact "${name}": ${code}`,
   );
+}
+
+/** By default, macOS ignores the case and the Unicode form of file names. */
+function isSameFile(a: string, b: string): boolean {
+  return process.platform === "darwin" ? a.normalize().toLowerCase() === b.normalize().toLowerCase() : a === b;
 }
