@@ -6718,8 +6718,9 @@ const (
 	HoldKindImported HoldKind = "imported"
 
 	// The job was retried or revised, and would repeat work under an earlier approval, or replace a child job
-	// although one of its descendants was held, rejected or moved. A retry also gets this hold if it repeats a step
-	// and keeps the unfinished child of a later call.
+	// although one of its descendants was held, rejected or moved, or has not undone its steps. A retry also gets
+	// this hold if it repeats a step and keeps the unfinished child of a later call, or continues a child whose
+	// work it may have undone.
 	HoldKindRepetition HoldKind = "repetition"
 
 	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.

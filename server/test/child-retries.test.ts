@@ -60,6 +60,21 @@ it("continues more children than fit into one round of the leader", async () => 
   expect(children).toEqual(new Set((await stepsOf(parent)).map((step: { child_job_id: string }) => step.child_job_id)));
 });
 
+it("adds a new child to a sequence only after the children that its parent continues", async () => {
+  const job = { queue: "entry", flow: { sequence: { key: "ledger" } } };
+  await app.add("ledger");
+  const parent = await run("ledger", ...Array.from({ length: 200 }, (_, i) => ({ name: `old/${i}`, call: { job } })));
+  await app.post(`jobs/${parent}/cancel`, { force: true });
+  await app.post(`jobs/${parent}/retry`);
+  await run("ledger", { name: "new", call: { job } });
+  const children = (await stepsOf(parent)).map((step: { child_job_id: string }) => step.child_job_id).sort();
+  for (const child of children) {
+    const { job_id, fence } = await worker.take("entry");
+    expect(job_id).toBe(child);
+    await worker.post(`ack/${job_id}`, { fence });
+  }
+});
+
 it("gives a parent the large result of a detached child that has completed in the meantime", async () => {
   await app.add("report");
   const parent = await run("report", call("render", "render", true), call("mail", "mail"));

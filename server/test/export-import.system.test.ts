@@ -281,6 +281,23 @@ it("the header chooses the namespace of an import, also if it says default", asy
   await stop();
 });
 
+it("a child that shares a cost limit with its finished parent is imported as held", async () => {
+  const { source, target } = await servers();
+  for (const [queue, options] of [
+    ["limited", { agent: { max_cost_usd: 5 } }],
+    ["free", {}],
+  ] as const) {
+    await source.add("parent", options);
+    const { job_id, fence } = await source.take("parent", 60);
+    const steps = [{ name: "tool", call: { job: { queue }, detached: true } }];
+    await source.post("steps", { updates: [{ job_id, fence, steps }] });
+    await source.post(`jobs/${job_id}/cancel`, { force: true });
+  }
+  await target.post("admin/restore", (await exported(source)).text);
+  expect(await jobsIn(target, "limited")).toMatchObject([{ state: "held" }]);
+  expect(await jobsIn(target, "free")).toMatchObject([{ state: "pending" }]);
+});
+
 it("a finished job with recorded steps is skipped, unless its step_count is removed from the file", async () => {
   const { source, target } = await servers();
   await source.add("orders");

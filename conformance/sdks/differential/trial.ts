@@ -29,6 +29,7 @@ export interface ListedJob {
   state: string;
   result?: unknown;
   errors?: { error: string }[];
+  holds?: { kind: string }[];
 }
 
 export interface Delivery {
@@ -135,6 +136,9 @@ export class Trial {
   async look(jobs: ReadonlyMap<string, ListedJob>): Promise<boolean> {
     for (const [id, { job }] of this.latest)
       if (jobs.get(id)?.state === "scheduled") this.sendSignals(job, ({ sent }) => sent === "later", 1);
+    // A retry asks for consent before it continues a child beside what may be an undo.
+    for (const id of this.jobIds)
+      if (jobs.get(id)?.holds?.[0]?.kind === "repetition") await this.operate(`jobs/${id}/approve`);
     const root = finished(jobs.get(this.id));
     // Only other code could reach a missing undo, and every attempt waits five seconds for it.
     const lacksUndo = root?.error?.includes("must be undone");

@@ -25,7 +25,13 @@ export class CallContinuer {
     private readonly clock: Clock,
     private readonly isServing: () => boolean,
     private readonly submit: (command: Command, reply: Reply) => void,
+    private readonly onSkip: () => void = () => {},
   ) {}
+
+  /** Reports whether some of a job's children are about to run again. */
+  isContinuing(parentId: string): boolean {
+    return this.isServing() && !this.skipped.has(parentId) && this.engine.awaitsContinuation(parentId);
+  }
 
   /** Call this after entries were applied, and when the node becomes the leader. It is cheap if there is nothing to do. */
   propose(): void {
@@ -56,5 +62,6 @@ export class CallContinuer {
         this.propose();
       });
     this.skipped.add(parentId);
+    this.onSkip();
   }
 }

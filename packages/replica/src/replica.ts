@@ -122,7 +122,13 @@ export class Replica {
       () => this.tick(),
       () => engine.leasing || clock.stepMs() !== 0,
     );
-    this.calls = new CallContinuer(engine, clock, () => this.serving, this.submit.bind(this));
+    this.calls = new CallContinuer(
+      engine,
+      clock,
+      () => this.serving,
+      this.submit.bind(this),
+      () => this.waits.check(),
+    );
     if (options.calendar) {
       this.slots = new CronScheduler(engine, options.calendar, clock, (command, reply) => {
         if (this.serving) add(command, reply);
@@ -277,6 +283,11 @@ export class Replica {
   /** Whether every command that this node has accepted as the leader was applied. */
   get isIdle(): boolean {
     return this.isDrained || !this.serving;
+  }
+
+  /** Resolves when the children that a retried job continues are back in their queues, or cannot return for now. */
+  whenContinued(parentId: string): Promise<void> {
+    return this.waits.until(() => !this.calls.isContinuing(parentId));
   }
 
   whenIdle(): Promise<void> {

@@ -179,7 +179,10 @@ async function* archivedJobs(
   } while (wanted !== undefined);
 }
 
-type JobReads = Pick<Reads, "stillWaits" | "sequencePosition" | "exportLineage" | "exportWorkflow">;
+type JobReads = Pick<
+  Reads,
+  "stillWaits" | "sequencePosition" | "exportLineage" | "hasLimitOfFinishedAncestor" | "exportWorkflow"
+>;
 
 function jobText(job: JobRecord, reads: JobReads): string {
   const json = (bytes: Uint8Array | undefined): string =>
@@ -202,6 +205,7 @@ function jobText(job: JobRecord, reads: JobReads): string {
     idempotency_key: job.idempotencyKey || undefined,
     parent_id: job.parentId === "" ? undefined : job.parentId,
     lineage: lineage && toJson(ExportedLineageSchema, lineage, { useProtoFieldName: true }),
+    shares_cost_limit: (lineage && reads.hasLimitOfFinishedAncestor(job)) || undefined,
     batch_id: job.batchId || undefined,
     chain_id: job.chainId || undefined,
     chain_step: job.chainStep ?? (job.chainId === "" ? undefined : 0),

@@ -23,7 +23,7 @@ const jobFields = new Set([
   ...["attempt", "max_retries", "retry_backoff", "retry_base_delay_ms", "retry_max_delay_ms", "agent"],
   ...copiedOptions.map(({ name }) => name),
   ...["scheduled_at", "expire_at", "started_at", "step_count", "hold_reason", "lineage", "parent_step", "workflow"],
-  "cancelling",
+  ...["cancelling", "shares_cost_limit"],
   ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies", "sequence_position"],
 ]);
 const configFields = new Set(["steps", "on_failure", "on_exit", "depends_on"]);

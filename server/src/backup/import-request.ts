@@ -21,6 +21,8 @@ const optionBytesMax = 6 * limits.webhookUrlBytesMax;
 const holdReasonBytesMax = 32 * 1024;
 const interruptedReason =
   "a step may have been interrupted before the export, and would run again with a new key. Check that it has not taken effect";
+const sharedLimitReason =
+  "the job shared a cost limit with a finished ancestor, and the import cannot keep their total. It could now spend that whole limit by itself";
 /** Stands for a new ID while the jobs are checked. */
 const idToCome = formatJobId(1, 1);
 
@@ -51,7 +53,10 @@ export class ImportRequests {
     const workflow = job.workflow();
     const mayRepeat = mayRepeatStep(workflow);
     if (mayRepeat) this.warnings.add("interrupted", value.field);
-    const importedHold = [mayRepeat ? interruptedReason : "", holdReason].filter(Boolean).join(". It was also held: ");
+    const losesLimit = !job.isFinished && fields.given("shares_cost_limit") !== undefined;
+    if (losesLimit) this.warnings.add("sharedLimit", value.field);
+    const reasons = [mayRepeat && interruptedReason, losesLimit && sharedLimitReason, holdReason];
+    const importedHold = reasons.filter(Boolean).join(". It was also held: ");
     if (!job.isFinished && (fields.number("attempt") ?? 0) > 0) this.warnings.add("attempts", value.field);
     if (fields.string("batch_id") !== "") this.warnings.add("batch", value.field);
     if (job.isFinished && fields.string("idempotency_key") !== "") this.warnings.add("idempotency", value.field);
@@ -224,6 +229,8 @@ const texts = {
   withoutEarlier:
     "skipped because an earlier job of its sequence was not imported, so it would run out of order. Include that job's state, or remove it from the file",
   withoutDependency: "skipped because the job depends on a job that was skipped",
+  sharedLimit:
+    "imported as held, because the job shared a cost limit with a finished ancestor. Approve the job if it may spend that whole limit by itself",
   interrupted:
     "imported as held, because a step may have been interrupted and its key changes with the job's ID. Check that the step has not taken effect, and approve the job",
   duplicate: "skipped because another job has the same unique key or idempotency key",

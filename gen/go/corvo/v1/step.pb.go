@@ -379,10 +379,13 @@ type StepRecord struct {
 	UndoVersion uint32 `protobuf:"varint,40,opt,name=undo_version,json=undoVersion,proto3" json:"undo_version,omitempty"`
 	// True if the call's child has ended without undoing its steps. The job's own undos do not run until it has.
 	BlocksRollback bool `protobuf:"varint,41,opt,name=blocks_rollback,json=blocksRollback,proto3" json:"blocks_rollback,omitempty"`
-	// The version at which a rollback last updated `blocks_rollback` without changing the call's outcome.
+	// The version at which `blocks_rollback` or `child_has_undos` last changed after the call had got its outcome.
 	ChildCheckedVersion uint32 `protobuf:"varint,42,opt,name=child_checked_version,json=childCheckedVersion,proto3" json:"child_checked_version,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// True if the call's child, or one of its descendants, has completed steps that have undos. A completed job does not
+	// run those, so a rollback stops at this call unless the call has an undo of its own.
+	ChildHasUndos bool `protobuf:"varint,43,opt,name=child_has_undos,json=childHasUndos,proto3" json:"child_has_undos,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -693,6 +696,13 @@ func (x *StepRecord) GetChildCheckedVersion() uint32 {
 		return x.ChildCheckedVersion
 	}
 	return 0
+}
+
+func (x *StepRecord) GetChildHasUndos() bool {
+	if x != nil {
+		return x.ChildHasUndos
+	}
+	return false
 }
 
 // A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
@@ -2330,7 +2340,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdb\v\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x83\f\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -2377,7 +2387,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\bundo_key\x18' \x01(\tR\aundoKey\x12!\n" +
 	"\fundo_version\x18( \x01(\rR\vundoVersion\x12'\n" +
 	"\x0fblocks_rollback\x18) \x01(\bR\x0eblocksRollback\x122\n" +
-	"\x15child_checked_version\x18* \x01(\rR\x13childCheckedVersion\"\xbe\x04\n" +
+	"\x15child_checked_version\x18* \x01(\rR\x13childCheckedVersion\x12&\n" +
+	"\x0fchild_has_undos\x18+ \x01(\bR\rchildHasUndos\"\xbe\x04\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +

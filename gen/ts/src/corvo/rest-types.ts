@@ -1377,6 +1377,7 @@ export interface StepRecord {
   undo_version?: number;
   blocks_rollback?: boolean;
   child_checked_version?: number;
+  child_has_undos?: boolean;
 }
 
 export interface UnreadSignal {

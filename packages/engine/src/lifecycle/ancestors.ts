@@ -7,6 +7,7 @@
 // row comes back as unknown, and whoever reads it must assume the worst. Any other missing row had nothing to remember.
 
 import { create } from "@bufbuild/protobuf";
+import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { CoveringBudgetsSchema, type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AgentConfigReader, EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { namespaceIn } from "@corvo/protocol";
@@ -18,6 +19,7 @@ import type { State } from "../core/state.js";
 import { defineTable, type RowIn } from "../core/table.js";
 import { decode, numericKey } from "../core/tables/bytes.js";
 import { noNamespace } from "../core/tables/entities.js";
+import type { Queue } from "../core/tables/queues.js";
 import { defaultNamespace } from "../core/tenant.js";
 
 /** Marks the jobs that have totals. */
@@ -35,8 +37,9 @@ export const hasUnrecordedChildren = jobFlag(21);
  * - `costNanos`, `agentCostNanos`, `maxCostNanos`, `hadOwnApproval` and the value describe the ancestor when it finished.
  *   So does `wasLimited`, which says that more than global budgets can have limited its cost.
  * - `hasIndependent` says that a descendant can run, or has changed the totals, while the ancestor is finished.
- * - `hasApproval` says that a descendant's question was approved.
- * - `hasIntervention` says that a descendant was moved, or had a hold that needs a decision.
+ * - `hasApproval` says that a descendant's question was approved, or that a reviewer has released a descendant.
+ * - `hasIntervention` says that a descendant was moved, had a hold that needs a decision, or has ended with work to undo
+ *   that its call could not record.
  */
 export const totalsTable = defineTable({
   kind: 55,
@@ -65,6 +68,7 @@ export const purgedTotalsTable = defineTable({
 });
 
 const request = new EnqueueRequestReader();
+const document = new JobDocumentReader();
 const agent = new AgentConfigReader();
 const noLineage = create(LineageSchema);
 
@@ -95,15 +99,23 @@ export function setLineage(s: State, row: number, lineage: Uint8Array, endedMs =
 export function joinFamily(s: State, row: number, endedMs: number): void {
   const { namespace, name } = s.queueOfJob(row);
   const { ancestors, queues } = lineageOf(s, row);
-  const mayBePurged = endedMs <= (purgedTotalsTable.find(s, noNamespace, "")?.lastEndedMs ?? 0);
-  if (s.jobs.hasFlag(row, hasDescendants)) findOrAddTotals(s, namespace, s.jobs.seq(row), mayBePurged);
-  const hasMoved = (namespaceIn(queues.at(-1) ?? name) || defaultNamespace) !== s.namespaceNames[namespace];
+  const mayBeLost = mayBePurged(s, endedMs);
+  if (s.jobs.hasFlag(row, hasDescendants)) findOrAddTotals(s, namespace, s.jobs.seq(row), mayBeLost);
+  const hasMoved = hasLeftNamespace(s, queues.at(-1) ?? name, namespace);
   const isIndependent = canRunAlone(s, row);
   for (const seq of ancestors) {
-    const totals = findOrAddTotals(s, namespace, seq, mayBePurged || hasMoved);
+    const totals = findOrAddTotals(s, namespace, seq, mayBeLost || hasMoved);
     totals.unfinished++;
     totals.hasIndependent ||= isIndependent;
   }
+}
+
+function mayBePurged(s: State, endedMs: number): boolean {
+  return endedMs <= (purgedTotalsTable.find(s, noNamespace, "")?.lastEndedMs ?? 0);
+}
+
+function hasLeftNamespace(s: State, parentQueue: string, namespace: number): boolean {
+  return (namespaceIn(parentQueue) || defaultNamespace) !== s.namespaceNames[namespace];
 }
 
 /** A child that its parent waits for runs only under that parent, unless it is replayed as an agent or continues as a chain. */
@@ -162,9 +174,28 @@ export function ancestorsToChange(s: State, row: number): Totals[] {
   return ancestors;
 }
 
-/** Records that a job was held for a decision or moved, which a replacement of the job would escape. */
+/** Records that a person has approved a job's question or released it from a hold. Its family may act on that decision. */
+export function noteApproval(s: State, row: number): void {
+  for (const totals of ancestorsToChange(s, row)) totals.hasApproval = true;
+}
+
+/** Records that a job was held for a decision, was moved or has left work to undo, which its replacement would escape. */
 export function noteIntervention(s: State, row: number): void {
   for (const totals of ancestorsToChange(s, row)) totals.hasIntervention = true;
+}
+
+/** Does the same for a finished job that is leaving `queue`. The totals of a finished family may have to come back for that. */
+export function noteMoveOfFinished(s: State, job: ArchivedJobReader, { namespace, name }: Queue): void {
+  const d = document.read(job.buf, job.documentStart, job.documentEnd);
+  if (d.parentStepEnd === d.parentStepStart) return;
+  const { ancestors, queues } = decode(LineageSchema, job.buf.subarray(d.lineageStart, d.lineageEnd));
+  if (hasLeftNamespace(s, queues.at(-1) ?? name, namespace)) return;
+  for (const seq of ancestors) {
+    const totals = findOrAddTotals(s, namespace, seq, mayBePurged(s, job.endedMs));
+    totals.hasIntervention = true;
+    totals.hasIndependent ||= rowOfAncestor(s, totals) === -1;
+    totals.lastEndedMs = Math.max(totals.lastEndedMs, s.logTimeMs);
+  }
 }
 
 /** Runs a function that holds a job although nobody has stopped it, so that its ancestors do not remember the hold. */

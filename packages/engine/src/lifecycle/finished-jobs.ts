@@ -21,6 +21,7 @@ import { Hashed } from "../core/tables/rolling-hash.js";
 import type { ValueReference } from "../core/tables/value-reference.js";
 import { tenantOf } from "../core/tenant.js";
 import { bytesOfValues, referencesOfRecord, writeRequest } from "../core/values.js";
+import { noteMoveOfFinished } from "./ancestors.js";
 import { expiryOf, priorityOf } from "./enqueue.js";
 import { markAsCurrent } from "./finish.js";
 import { holdsIn, restoreHolds } from "./holds.js";
@@ -133,6 +134,7 @@ export function rearchive(s: State, c: Command, target: Queue): void {
   const { queue, values } = voidRecord(s, c);
   s.archive.moveValues(queue, target, values);
   const r = archivedJob;
+  if (target !== queue) noteMoveOfFinished(s, r, queue);
   const state = r.state as FinishedState;
   const moved = replaceField(r.buf.subarray(r.start, r.end), ArchivedJobTag.queue, target.nameBytes);
   markAsCurrent(s, r.seq, target, state, s.archive.append(r.seq, moved, r.endedMs, target, state, values));

@@ -20,7 +20,7 @@ import { decode, encode, encodeUtf8 } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
 import { ensure } from "../core/tables/invariant.js";
 import { JobState } from "../core/tables/job-table.js";
-import { noteIntervention } from "./ancestors.js";
+import { noteApproval, noteIntervention } from "./ancestors.js";
 import { suspendedFlag } from "./suspension.js";
 
 /** The content of a hold. It gets a new ID unless it has one. */
@@ -121,7 +121,10 @@ export function removeHold(s: State, row: number, hold: Hold, decision?: Decisio
   saveHolds(s, row, others);
   // The consent to a repetition covers that retry. Whatever made it necessary makes it necessary the next time.
   const isReleased = (decision === "approved" || decision === "revised") && hold.kind !== HoldKind.REPETITION;
-  if (isReleased && rulesOf(s, hold).needsDecision) updateFacts(s, row, { coveredByApproval: 1 });
+  if (isReleased && rulesOf(s, hold).needsDecision) {
+    updateFacts(s, row, { coveredByApproval: 1 });
+    noteApproval(s, row);
+  }
   rulesOf(s, hold).ended?.(s, row, hold, decision);
 }
 

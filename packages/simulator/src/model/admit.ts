@@ -20,7 +20,7 @@ function full(state: State, given: NewJob): Refused | undefined {
   return noRoom(state, given, new Admitted());
 }
 
-function cancellingHolder(state: State, { queue, uniqueKey }: NewJob): Refused | undefined {
+export function cancellingHolder(state: State, { queue, uniqueKey }: NewJob): Refused | undefined {
   const lock = uniqueKey && lockName(queue, uniqueKey);
   if (!lock || state.holder(lock) === state.blocker(lock)) return undefined;
   return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };

@@ -22,9 +22,9 @@ export interface Totals {
   archivedNanos: number;
   /** Whether a descendant can run, or has changed the totals, while the ancestor is finished. */
   hasIndependent: boolean;
-  /** Whether a question of a descendant was approved. */
+  /** Whether a question of a descendant was approved, or a reviewer has released a descendant. */
   hasApproval: boolean;
-  /** Whether a descendant was moved, or held for a decision. */
+  /** Whether a descendant was moved, was held for a decision, or has left work to undo that its call does not record. */
   hasIntervention: boolean;
   /** Whether retention had forgotten the totals when a member of the family was retried. */
   isUnknown: boolean;
@@ -49,15 +49,8 @@ export function ancestorTotalsToChange(state: State, job: Job): Totals[] {
 
 /** Gives a new or retried job's ancestors their totals, unless they have them. `endedMs` is when it left the family. */
 export function joinFamily(state: State, job: Job, endedMs = Infinity): void {
-  for (const one of [...(job.lineage?.ancestors ?? []), ...(job.hasDescendants ? [job] : [])]) {
-    const hadTotals = one.hasDescendants ?? false;
-    one.hasDescendants = true;
-    if (state.totals.has(one)) continue;
-    const isUnknown = hadTotals && endedMs <= state.totalsForgottenUntilMs;
-    const final = hadTotals ? { costNanos: 0, agentCostNanos: 0, maxCostNanos: Infinity, budgets: [] } : undefined;
-    const flags = { isUnknown, hasApproval: isUnknown, hasIntervention: isUnknown, hasIndependent: false };
-    state.totals.set(one, { unfinished: new Set(), descendantNanos: 0, archivedNanos: 0, endedMs: 0, ...flags, final });
-  }
+  for (const one of [...(job.lineage?.ancestors ?? []), ...(job.hasDescendants ? [job] : [])])
+    addTotals(state, one, endedMs);
   for (const totals of ancestorTotals(state, job)) {
     totals.unfinished.add(job);
     totals.hasIndependent ||= !job.call || job.call.detached || Boolean(job.agent || job.chainSpec);
@@ -68,6 +61,23 @@ export function joinFamily(state: State, job: Job, endedMs = Infinity): void {
   own.descendantNanos += job.archivedTotals.descendantNanos - own.archivedNanos;
   for (const flag of ["isUnknown", "hasApproval", "hasIntervention", "hasIndependent"] as const)
     own[flag] ||= job.archivedTotals[flag];
+}
+
+function addTotals(state: State, job: Job, endedMs: number): void {
+  const hadTotals = job.hasDescendants ?? false;
+  job.hasDescendants = true;
+  if (state.totals.has(job)) return;
+  const isUnknown = hadTotals && endedMs <= state.totalsForgottenUntilMs;
+  const final = hadTotals ? { costNanos: 0, agentCostNanos: 0, maxCostNanos: Infinity, budgets: [] } : undefined;
+  const flags = { isUnknown, hasApproval: isUnknown, hasIntervention: isUnknown, hasIndependent: false };
+  state.totals.set(job, { unfinished: new Set(), descendantNanos: 0, archivedNanos: 0, endedMs: 0, ...flags, final });
+}
+
+/** Makes the ancestors of a finished child remember that it was moved. */
+export function noteMoveOfFinished(state: State, job: Job): void {
+  for (const one of job.lineage?.ancestors ?? []) addTotals(state, one, job.endedMs!);
+  for (const totals of ancestorTotalsToChange(state, job))
+    Object.assign(totals, { hasIntervention: true, endedMs: Math.max(totals.endedMs, state.nowMs) });
 }
 
 export function leaveFamily(state: State, job: Job): void {

@@ -4,7 +4,15 @@ import { cancelWithJob, handledAt, isFailedUndo, staysCancelling } from "./cance
 import type { CommandOf, Outcome } from "./command.js";
 import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
-import { addRollback, hasUndosLeft, isRollbackUnfinished, isWithdrawn, requireUndo, rollbackOf } from "./rollback.js";
+import {
+  addRollback,
+  hasUndosLeft,
+  isRollbackUnfinished,
+  isWithdrawn,
+  markChildHasUndos,
+  requireUndo,
+  rollbackOf,
+} from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { alignChild, changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
 import { unfinishedUndos } from "./unfinished-undos.js";
@@ -66,8 +74,8 @@ function continueChild(state: State, parent: Job, call: Step, child: Job): void 
   const retry = (rollsBack = false) =>
     retryFinishedJob(state, child, { verb: "retry", jobId: child.id, keepSteps: rollsBack }, rollsBack);
   if (child.state === "completed") {
+    if (hasUndosLeft(child)) markChildHasUndos(parent, call);
     finishStep(state, parent, call, { result: child.result, ...undos });
-    call.childHasUndos ||= !call.detached && hasUndosLeft(child);
     if (rollbackOf(parent)) requireUndo(parent, call);
   } else if (rollbackOf(parent)) {
     const wasUndoing = continuesUndoing(child, {});

@@ -86,7 +86,7 @@ export function restoreHolds(state: State, job: Job): void {
 
 const replacesChild = {
   kind: "repetition",
-  reason: "the job may replace a child job that was held, rejected or moved",
+  reason: "the job may replace a child job that was held, rejected or moved, or has not undone its steps",
 };
 const isCall = ({ kind }: Step): boolean => kind === "call";
 
@@ -99,12 +99,18 @@ export function repetitionHold(
     changesCourse = false,
     hasOutdatedChild = false,
     undoneStep,
-  }: { changesCourse?: boolean; hasOutdatedChild?: boolean; undoneStep?: string } = {},
+    overtakenCall,
+  }: { changesCourse?: boolean; hasOutdatedChild?: boolean; undoneStep?: string; overtakenCall?: string } = {},
 ): Omit<Hold, "id"> | undefined {
   if (undoneStep)
     return {
       kind: "repetition",
       reason: `the job would rely on step "${undoneStep}", which a later step may have undone`,
+    };
+  if (overtakenCall)
+    return {
+      kind: "repetition",
+      reason: `the child job of step "${overtakenCall}" would continue beside a step that may undo what it needs, unless you delete that child`,
     };
   const removed = before.steps.filter((step) => !job.steps.includes(step));
   const { hasApproval, hasIntervention } = state.totals.get(job) ?? {};
@@ -163,7 +169,10 @@ function decide(state: State, command: CommandOf<"approve" | "reject" | "revise"
     const refusal =
       command.verb === "revise" ? revise(state, job, decided, command) : approve(state, job, decided, holdId);
     if (refusal) return refusal;
-    job.isCoveredByApproval ||= needsDecision(decided) && decided.kind !== "repetition";
+    if (needsDecision(decided) && decided.kind !== "repetition") {
+      job.isCoveredByApproval = true;
+      for (const totals of ancestorTotalsToChange(state, job)) totals.hasApproval = true;
+    }
   }
   return { kind: "done", status: job.state };
 }

@@ -1,6 +1,6 @@
 // The commands with which operators manage jobs and queues, in the model.
 
-import { joinFamily } from "./ancestors.js";
+import { joinFamily, noteMoveOfFinished } from "./ancestors.js";
 import { releaseSoon } from "./budgets.js";
 import { allowsCancel, noteInterruption, requestCancellation } from "./cancellation.js";
 import type { CommandOf, JobState, JobVerb, Outcome, QueueVerb } from "./command.js";
@@ -209,6 +209,7 @@ function move(state: State, command: CommandOf<"move">): Outcome {
   const unknown = !ended(job) && unknownLimit(state, { queue: command.queue, flow: job.flow });
   if (unknown) return unknown;
   if (leavesQueue && firstWaiter(state, job, command.queue)) return deadlock;
+  if (ended(job) && job.call && job.queue !== command.queue) noteMoveOfFinished(state, job);
   state.leaveLine(job);
   job.takesMerges = false;
   if (leavesQueue) {

@@ -93,6 +93,12 @@ export function markBlocking(job: Job, call: Step): void {
   if (!isOpen(call)) Object.assign(call, { childUndoUnfinished: true, childCheckedVersion: call.version });
 }
 
+export function markChildHasUndos(job: Job, call: Step): void {
+  if (call.childHasUndos || call.detached) return;
+  Object.assign(call, { childHasUndos: true, version: ++job.stepsVersion });
+  if (!isOpen(call)) call.childCheckedVersion = call.version;
+}
+
 export function addRollback(state: State, job: Job, error?: string, isRetry = false): void {
   const steps = inOrderOfChange(job.steps);
   const record = addStep(state, job, { name: "~rollback", afterVersion: 0, inserted: true });
@@ -173,9 +179,11 @@ export function undosAllowRetry(
   const rollback = rollbackOf(job);
   if (force && !fromStart && !fromStep) return rollback !== undefined && job.steps.some(blocksRollback);
   if (!fromStart && (!fromStep || keepSteps)) return !rollback || (isRollbackUnfinished(job) && !fromStep);
-  if (stepsToUndo(job).length > 0 && !force && (rollback || job.state === "dead")) return false;
-  if (!rollback || fromStart) return true;
   const from = findStep(job, fromStep)!;
+  const mustUndo = (step: Step): boolean =>
+    job.state === "cancelled" ? fromStart || step === from || follows(step, from) : job.state === "dead";
+  if (!force && stepsToUndo(job).some((step) => rollback || mustUndo(step))) return false;
+  if (!rollback || fromStart) return true;
   const wasStopped = (step: Step) =>
     step.state === "cancelled" && (step.childJobId || step.finishedVersion > rollback.createdVersion);
   return job.steps.every(

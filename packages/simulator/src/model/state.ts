@@ -416,7 +416,7 @@ export class State {
     return held && this.nowMs < (held.untilMs ?? Infinity) ? held.jobId : undefined;
   }
 
-  /** Returns the ID of the job that keeps another one from taking a unique key. A cancelling job gives way. */
+  /** Returns the ID of the job of which a request with a unique key is a duplicate. A cancelling job has no duplicates. */
   blocker(lock: string): string | undefined {
     const job = this.jobs.get(this.holder(lock) ?? "");
     return job?.cancellation && !ended(job) ? undefined : this.holder(lock);
@@ -450,7 +450,6 @@ export class State {
     job.overruled = job.reservesFirst = false;
     job.approved = undefined;
     forfeitReservations(this, job);
-    leaveFamily(this, job);
     if (outcome === "succeeded" && job.uniquePeriodMs > 0 && this.holder(job.lock) === job.id)
       this.locks.set(job.lock, { jobId: job.id, untilMs: this.nowMs + job.uniquePeriodMs });
     else this.release(job);
@@ -465,6 +464,7 @@ export class State {
     leaveSequence(this, job);
     addOutput(job, "end", job.state);
     reportToParent(this, job, outcome, sentResult, error);
+    leaveFamily(this, job);
     closeSteps(this, job);
   }
 

@@ -158,6 +158,7 @@ export function addStep(state: State, job: Job, write: StepWrite, asks = true): 
     undoKey: "",
     undoVersion: 0,
     blocksRollback: false,
+    childHasUndos: false,
     childCheckedVersion: 0,
     name: write.name,
     kind: kindOf(write),

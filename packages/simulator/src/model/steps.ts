@@ -20,7 +20,7 @@ import {
 } from "./cancellation.js";
 import type { CommandOf, StepRecord, StepsRecord } from "./command.js";
 import { originOf, reopenStep } from "./continuation.js";
-import { isQuestion, questionHold } from "./holds.js";
+import { isQuestion, noteIntervention, questionHold } from "./holds.js";
 import {
   blocksRollback,
   callsThatMayRollBack,
@@ -31,12 +31,13 @@ import {
   isUndo,
   isWithdrawn,
   markBlocking,
+  markChildHasUndos,
   mayLeaveUndos,
   requireUndo,
   rollbackOf,
 } from "./rollback.js";
 import type { Job, State } from "./state.js";
-import { unfinishedUndos } from "./unfinished-undos.js";
+import { overtakenCalls, unfinishedUndos } from "./unfinished-undos.js";
 import { ended, type JobOutcome } from "./workflows.js";
 
 export interface Signal {
@@ -57,8 +58,6 @@ export interface Step extends StepRecord {
   begunFence?: number;
   /** The error of a call's child that could not undo its steps. */
   childError?: string;
-  /** Whether a call's child has completed with undos of its own or of its descendants. */
-  childHasUndos?: boolean;
   /** Set for an open call whose child has finished or is gone. A lease of the job asks the leader to continue it. */
   dormant?: "until leased" | "requested";
   /** Whether a rollback has reopened the call, and not a retry. */
@@ -215,9 +214,10 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   const [caller, call] = originOf(state, child) ?? [];
   if (caller && call && hasSkippedUndos && (isOpen(call) || isWithdrawn(call)) && !call.detached)
     markBlocking(caller, call);
+  else if (child.call && childUndoUnfinished && !(call && isOpen(call))) noteIntervention(state, child);
   const leavesUndos = outcome === "succeeded" && mayLeaveUndos(state, child);
-  if (call && (isOpen(call) || isWithdrawn(call)))
-    call.childHasUndos ||= (childHasUndos || leavesUndos) && !call.detached;
+  if (caller && call && (isOpen(call) || isWithdrawn(call)) && (childHasUndos || leavesUndos))
+    markChildHasUndos(caller, call);
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -307,7 +307,13 @@ export function rewindSteps(
   const startsOver = (fromStart || from !== undefined) && !keepSteps;
   const losesKey = (step: Step): boolean =>
     startsOver && step.kind === "run" && step.state === "cancelled" && runsAgain(step) && mayBeVoided(job, step);
+  const runsUndo = !rollbackOf(job) && unfinishedUndos(job).some(runsAgain);
+  const precedesSetbacks = ({ createdVersion }: Step): boolean =>
+    job.steps.every((one) => createdVersion < (setbackVersion(one) || Infinity));
   const risks = {
+    overtakenCall: overtakenCalls(job).find(
+      (call) => runsUndo && precedesSetbacks(call) && isContinued(call) && !isRepeated(call),
+    )?.name,
     undoneStep: inOrderOfChange(work).findLast((one) => !runsAgain(one) && one.finishedVersion < Math.max(...setbacks))
       ?.name,
     changesCourse: job.steps.some(
@@ -346,7 +352,7 @@ export function rewindSteps(
         Object.assign(step, { undoKey: "", undoVersion: step.undoVersion || step.finishedVersion });
   if (ended(job)) {
     job.hadUndo = job.steps.some(({ undoKey }) => undoKey);
-    for (const step of job.steps) Object.assign(step, { begunFence: 0, childHasUndos: false });
+    for (const step of job.steps) step.begunFence = 0;
   }
   job.cancellation = undefined;
   if (isCancelling) startCancelling(state, job);
@@ -413,7 +419,6 @@ export function stepsRecord({ steps, signals, generations }: Job): StepsRecord {
         dormant: _dormant,
         onlyChecksChild: _onlyChecksChild,
         childError: _childError,
-        childHasUndos: _childHasUndos,
         ...record
       }) => record,
     ),

@@ -25,7 +25,7 @@ export function abandonsUndo(job: Job, { fromStep = "", fromStart = false }): bo
 }
 
 /** Returns the calls whose children may have acted after the handler had gone on from a failure. */
-function overtakenCalls(job: Job): Step[] {
+export function overtakenCalls(job: Job): Step[] {
   const handled = Math.max(0, ...job.steps.map((one) => (one.state === "failed" ? one.handledVersion : 0)));
   return job.steps
     .filter((one) => !one.undoKey)

@@ -27,6 +27,7 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import { toRpcError } from "../../util/messages.js";
 
 const rule = commandRule(Verb.WRITE_STEPS);
+const utf8 = new TextDecoder();
 const request = new WriteStepsRequestReader();
 const update = new StepUpdateReader();
 const write = new StepWriteReader();
@@ -42,7 +43,11 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
       const whole = validate(deps, call, rule, bytes);
       if (isRefusal(whole) && !isAboutOneUpdate(whole, bytes)) throw toRpcError(whole);
       const checked = isRefusal(whole) ? split(deps, call, bytes) : [whole];
-      const children = checked.reduce((sum, part) => sum + countChildren(part), 0);
+      const parents = checked.flatMap(parentsOfChildren);
+      // A new child must not get ahead of those that its retried parent continues, because they may share a sequence.
+      if (parents.length > 0 && deps.replica.engine.hasCallsToContinue)
+        for (const id of new Set(parents)) await deps.replica.whenContinued(id);
+      const children = parents.length;
       const noChildren = children > 0 ? (enqueueDenial(deps, call) ?? enqueueRefusal(deps, call, children)) : undefined;
       const admit = (part: Part): Part =>
         isRefusal(part) ? part : ((part.addsJobs ? noChildren : diskRefusal(deps, call, part.body.length)) ?? part);
@@ -93,15 +98,19 @@ function split(deps: RpcDeps, call: Call, bytes: Uint8Array): Part[] {
   });
 }
 
-function countChildren(part: Part): number {
-  if (isRefusal(part) || !part.addsJobs) return 0;
+/** Returns the parent's ID for each child that a part would add. */
+function parentsOfChildren(part: Part): string[] {
+  if (isRefusal(part) || !part.addsJobs) return [];
   const { buf, updatesCount, updatesStart, updatesEnd } = request.read(part.body);
-  let children = 0;
+  const parents: string[] = [];
   for (let i = 0; i < updatesCount; i++) {
-    const { stepsCount, stepsStart, stepsEnd } = update.read(buf, updatesStart[i], updatesEnd[i]);
-    for (let k = 0; k < stepsCount; k++) if (write.read(buf, stepsStart[k], stepsEnd[k]).hasCall) children++;
+    const { jobIdStart, jobIdEnd, stepsCount, stepsStart, stepsEnd } = update.read(buf, updatesStart[i], updatesEnd[i]);
+    let id: string | undefined;
+    for (let k = 0; k < stepsCount; k++)
+      if (write.read(buf, stepsStart[k], stepsEnd[k]).hasCall)
+        parents.push((id ??= utf8.decode(buf.subarray(jobIdStart, jobIdEnd))));
   }
-  return children;
+  return parents;
 }
 
 /** Returns a result for each part, in order. `results` is the engine's response to the accepted parts. */

@@ -194,8 +194,8 @@ export enum HoldKind {
 
   /**
    * The job was retried or revised, and would repeat work under an earlier approval, or replace a child job although one of
-   * its descendants was held, rejected or moved. A retry also gets this hold if it repeats a step and keeps the
-   * unfinished child of a later call.
+   * its descendants was held, rejected or moved, or has not undone its steps. A retry also gets this hold if it repeats
+   * a step and keeps the unfinished child of a later call, or continues a child whose work it may have undone.
    *
    * @generated from enum value: HOLD_KIND_REPETITION = 14;
    */

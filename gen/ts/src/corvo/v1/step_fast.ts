@@ -80,6 +80,7 @@ export class StepRecordReader extends Reader {
   undoVersion = -0;
   blocksRollback = false;
   childCheckedVersion = -0;
+  childHasUndos = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -146,6 +147,7 @@ export class StepRecordReader extends Reader {
     this.undoVersion = 0;
     this.blocksRollback = false;
     this.childCheckedVersion = 0;
+    this.childHasUndos = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -835,6 +837,22 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 43: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4194304) !== 0) this.hasUnknown = true;
+          seen |= 4194304;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childHasUndos = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.childHasUndos = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -886,6 +904,7 @@ export const StepRecordTag = {
   undoVersion: 320,
   blocksRollback: 328,
   childCheckedVersion: 336,
+  childHasUndos: 344,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -930,6 +949,7 @@ export interface StepRecordInit {
   undoVersion?: number;
   blocksRollback?: boolean;
   childCheckedVersion?: number;
+  childHasUndos?: boolean;
 }
 
 let startedAtOfStepRecord = 0;
@@ -994,6 +1014,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.undoVersion !== undefined && init.undoVersion !== 0) putUint32(w, 320, init.undoVersion);
   if (init.blocksRollback !== undefined && init.blocksRollback) putBool(w, 328, init.blocksRollback);
   if (init.childCheckedVersion !== undefined && init.childCheckedVersion !== 0) putUint32(w, 336, init.childCheckedVersion);
+  if (init.childHasUndos !== undefined && init.childHasUndos) putBool(w, 344, init.childHasUndos);
 }
 
 /** Reads corvo.v1.StepWrite. */

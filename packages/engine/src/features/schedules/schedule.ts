@@ -21,7 +21,7 @@ import { decode, encodeUtf8, replaceField, textOf } from "../../core/tables/byte
 import { EventType } from "../../core/tables/event-types.js";
 import { hashNumber } from "../../core/tables/hash-index.js";
 import { tenantOf } from "../../core/tenant.js";
-import { requestCancellation } from "../../lifecycle/cancellation.js";
+import { cancellingFlag, requestCancellation } from "../../lifecycle/cancellation.js";
 import { EnqueueOutcome, type Inserted, insertUnattended, jobMemoryRefusal } from "../../lifecycle/enqueue.js";
 import { isHeldForReview } from "../../lifecycle/holds.js";
 import { scopeRefusal } from "./scope.js";
@@ -184,7 +184,12 @@ function runBuffered(s: State, schedule: ScheduleRow, content: ScheduleContent):
 }
 
 function mustWait(s: State, schedule: ScheduleRow, content: ScheduleContent): boolean {
-  return content.overlap === OverlapPolicy.BUFFER_ONE && runningJob(s, schedule) !== undefined;
+  const previous = runningJob(s, schedule);
+  if (previous === undefined) return false;
+  if (content.overlap !== OverlapPolicy.CANCEL_PREVIOUS) return content.overlap === OverlapPolicy.BUFFER_ONE;
+  // A job keeps its unique key while it undoes its steps, so its replacement could not be added yet.
+  const { uniqueKeyStart, uniqueKeyEnd } = request.read(content.job);
+  return uniqueKeyEnd > uniqueKeyStart && s.jobs.hasFlag(previous, cancellingFlag);
 }
 
 function unbuffer(s: State, schedule: ScheduleRow): void {
@@ -203,20 +208,16 @@ function catchUp(s: State, schedule: ScheduleRow, content: ScheduleContent, slot
 
 function applyOverlapPolicy(s: State, schedule: ScheduleRow, content: ScheduleContent, slotMs: number): void {
   const previous = content.overlap === OverlapPolicy.ALLOW ? undefined : runningJob(s, schedule);
-  if (previous === undefined || content.overlap === OverlapPolicy.CANCEL_PREVIOUS) {
-    // A job in a former queue of the schedule is left alone, because queue scopes are compared only with the present one.
-    if (
-      previous !== undefined &&
-      !isHeldForReview(s, previous) &&
-      isInQueue(s, schedule, previous, request.read(content.job))
-    ) {
-      requestCancellation(s, previous, { reason: "replaced by the next scheduled run" });
-    }
-    runSlot(s, schedule, content, slotMs, false);
-  } else if (content.overlap === OverlapPolicy.BUFFER_ONE && schedule.bufferedMs === 0) {
+  const replaces = previous !== undefined && content.overlap === OverlapPolicy.CANCEL_PREVIOUS;
+  // A job in a former queue of the schedule is left alone, because queue scopes are compared only with the present one.
+  if (replaces && !isHeldForReview(s, previous) && isInQueue(s, schedule, previous, request.read(content.job)))
+    requestCancellation(s, previous, { reason: "replaced by the next scheduled run" });
+  const waits = mustWait(s, schedule, content);
+  if (waits && schedule.bufferedMs === 0) {
     schedule.bufferedMs = slotMs;
     awaitingJob(s).set(schedule.lastSeq, schedule.serial);
-  } else schedule.skipped++;
+  } else if (!waits && (previous === undefined || replaces)) runSlot(s, schedule, content, slotMs, false);
+  else schedule.skipped++;
 }
 
 /** Returns the row of the latest job if it has not ended. A job that was moved may be beyond the schedule's access. */

@@ -20,6 +20,7 @@ import { cutText, encodeUtf8, noBytes, textOf } from "../../core/tables/bytes.js
 import { type FinishedState, JobState } from "../../core/tables/job-table.js";
 import type { Tenant } from "../../core/tenant.js";
 import { storeValue } from "../../core/values.js";
+import { noteIntervention } from "../../lifecycle/ancestors.js";
 import { requestCancellation } from "../../lifecycle/cancellation.js";
 import { markStartedWorkflow } from "../../lifecycle/clear.js";
 import { EnqueueOutcome, insertPrevalidated } from "../../lifecycle/enqueue.js";
@@ -33,7 +34,7 @@ import { failIfDeadlocked } from "./deadlocks.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, hasUndo, readStep, workOfRow } from "./records.js";
-import { markBlocking, mayLeaveUndos, requireUndo } from "./rollback.js";
+import { markBlocking, markChildHasUndos, mayLeaveUndos, requireUndo } from "./rollback.js";
 import { hasUndosLeft, isRollbackUnfinished } from "./rollback-records.js";
 import { isWithdrawn } from "./selection.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
@@ -131,20 +132,21 @@ export function reportToParent(
   change: DocumentEdit | undefined,
 ): void {
   const call = findOrigin(s, row);
-  if (call === undefined || !(call.isOpen || isWithdrawn(readStep(call)))) return;
+  if (call === undefined || !(call.isOpen || isWithdrawn(readStep(call)))) return noteUnreportedUndos(s, row, state);
   const steps = recordsOf(s, row);
   const undos = undosOfChild(call, state, steps);
+  if (!call.isOpen && !undos.blocksRollback) noteUnreportedUndos(s, row, state);
   // This matters even if the handler has given up the call, or if the parent ends in the same command.
   if (undos.blocksRollback) markBlocking(findRun(s, liveJobRow(s, call.jobSeq))!, call);
   const childHasUndos = stepsOf(s, findJournal(s, row)).some((step) => {
     const r = readStep(step);
-    if (state !== JobState.completed) return step.childHasUndos && !hasUndo(r);
-    return step.childHasUndos || hasUndo(r) || r.blocksRollback;
+    if (state !== JobState.completed) return r.childHasUndos && !hasUndo(r);
+    return r.childHasUndos || hasUndo(r) || r.blocksRollback;
   });
   // A grandchild that outlives the job can still complete, and then has no parent to tell.
   const own = state === JobState.completed ? findRun(s, row) : undefined;
   const leavesUndos = own !== undefined && mayLeaveUndos(own);
-  call.childHasUndos ||= (childHasUndos || leavesUndos) && !readStep(call).detached;
+  if (childHasUndos || leavesUndos) markChildHasUndos(findRun(s, liveJobRow(s, call.jobSeq))!, call);
   if (!call.isOpen) return;
   const { serial } = call;
   const seq = s.jobs.seq(row);
@@ -164,12 +166,20 @@ export function reportToParent(
   defer(s, { namespace: tenantOfJob(s, row).namespace, bytes: text.length + workOfRow, rank: seq, run: finishCall });
 }
 
+/** No call will say what this child has left to undo, so its ancestors need a reviewer before they replace it. */
+function noteUnreportedUndos(s: State, row: number, state: number): void {
+  if (readDocument(s, row).parentStepEnd > 0 && mayHaveWorkToUndo(state, recordsOf(s, row))) noteIntervention(s, row);
+}
+
+function mayHaveWorkToUndo(state: number, steps: Uint8Array[]): boolean {
+  return (state !== JobState.completed && hasUndosLeft(steps)) || (state !== 0 && unfinishedUndos(steps).length > 0);
+}
+
 /** Returns the fields of a call that say what its child, which has ended with these records, has not undone. */
 export function undosOfChild(call: Step, state: number, steps: Uint8Array[]): StepRecordInit {
-  const hasLeftUndos = state !== JobState.completed && hasUndosLeft(steps);
   return {
-    childUndoUnfinished: hasLeftUndos || (state !== 0 && unfinishedUndos(steps).length > 0),
-    blocksRollback: hasLeftUndos && !readStep(call).detached,
+    childUndoUnfinished: mayHaveWorkToUndo(state, steps),
+    blocksRollback: state !== JobState.completed && hasUndosLeft(steps) && !readStep(call).detached,
   };
 }
 

@@ -31,7 +31,7 @@ import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, withoutOutcome, workOfRow } from "./records.js";
-import { addRollback, requireUndo } from "./rollback.js";
+import { addRollback, markChildHasUndos, requireUndo } from "./rollback.js";
 import { hasUndosLeft } from "./rollback-records.js";
 import { continuesUndoing, isFailedUndo, isWithdrawn } from "./selection.js";
 import {
@@ -94,11 +94,20 @@ export function callsToContinue(s: State, _tenant: Tenant, max: number, without:
     const row = liveJobRow(s, seq);
     const parentId = s.jobId(row);
     if (!isVisible(s, row) || without.has(parentId)) continue;
-    for (const call of stepsOf(s, findJournal(s, row)))
-      if (call.isDormant && found.push({ jobId: childIdOf(call), parentId, step: nameOf(readStep(call)) }) >= max)
-        return found;
+    const dormant = stepsOf(s, findJournal(s, row)).filter(({ isDormant }) => isDormant);
+    // Children that share a sequence must return in their first order, whichever of them has finished last.
+    for (const call of dormant.sort((a, b) => a.childSeq - b.childSeq))
+      if (found.push({ jobId: childIdOf(call), parentId, step: nameOf(readStep(call)) }) >= max) return found;
   }
   return found;
+}
+
+/** Reports whether the leader has yet to continue some of a job's calls. */
+export function awaitsContinuation(s: State, _tenant: Tenant, jobId: string): boolean {
+  const id = encodeUtf8(jobId);
+  const row = findJob(s, id, 0, id.length, serverTenant);
+  const journal = row < 0 ? undefined : findJournal(s, row);
+  return Boolean(journal && continuationTable.find(s, journal.namespace, numericKey(s.jobs.seq(row))));
 }
 
 /** Returns the result of a completed child if it is a value, which the leader must then attach to its command. */
@@ -142,7 +151,7 @@ function completeCall(run: Run, call: Step, steps: Uint8Array[]): Refusal | unde
   const result = run.s.command.resolve(resultOf(archivedJob));
   if (result === undefined) return staleLookup;
   const undos = undosOfChild(call, JobState.completed, steps);
-  call.childHasUndos ||= !readStep(call).detached && hasUndosLeft(steps);
+  if (hasUndosLeft(steps)) markChildHasUndos(run, call);
   finishStep(run, call, { ...outcomeOfChild(run, JobState.completed, result), ...undos });
   requireUndo(run, call);
   return undefined;

@@ -28,6 +28,7 @@ import {
 } from "./cancellation.js";
 import { carryOverRefusal } from "./carry-over.js";
 import {
+  awaitsContinuation,
   callsToContinue,
   childRetryRefusal,
   continueCall,
@@ -90,7 +91,16 @@ export const steps = defineFeature({
     internalCommand(Verb.CONTINUE_CALL, ContinueCallCommandSchema, continueCall),
   ],
   rpcQueries: [listWaitingSteps],
-  queries: { liveSteps, archivedSteps, previewRetry, callsToContinue, valuesToContinue, exportWorkflow, usesWorkflow },
+  queries: {
+    liveSteps,
+    archivedSteps,
+    previewRetry,
+    callsToContinue,
+    awaitsContinuation,
+    valuesToContinue,
+    exportWorkflow,
+    usesWorkflow,
+  },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
     onTimer(stepTable, timeOut),

@@ -7,7 +7,7 @@ import { StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import { readDocument, updateFacts } from "../../core/document.js";
 import type { HoldRules } from "../../core/hold-rules.js";
 import { textOf } from "../../core/tables/bytes.js";
-import { ancestorsToChange } from "../../lifecycle/ancestors.js";
+import { noteApproval } from "../../lifecycle/ancestors.js";
 import { announceDecision, staleHold } from "../../lifecycle/decisions.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { isInTime, oldestWait } from "./listeners.js";
@@ -32,7 +32,7 @@ export const questionRules: HoldRules = {
     announceDecision(s, row, hold, approved ? "approved" : "rejected", note);
     if (approved) {
       updateFacts(s, row, { approvals: readDocument(s, row).approvals + 1 });
-      for (const totals of ancestorsToChange(s, row)) totals.hasApproval = true;
+      noteApproval(s, row);
     }
     const { actor } = s.events;
     finishStep(run, wait, { state: StepState.COMPLETED, trigger: WaitTrigger.ANSWER, approved, actor, note });

@@ -21,7 +21,7 @@ const isCall = (bytes: Uint8Array): boolean => record.read(bytes).kind === StepK
 
 const replacesChild: NewHold = {
   kind: HoldKind.REPETITION,
-  reason: "the job may replace a child job that was held, rejected or moved",
+  reason: "the job may replace a child job that was held, rejected or moved, or has not undone its steps",
 };
 
 /** Such a hold prevents harm, so its remedy is to look at the job's steps and not to approve it. */
@@ -54,6 +54,8 @@ interface Retry {
   changesCourse?: boolean;
   /** See `keptUndoneWork`. */
   undoneStep?: string;
+  /** See `callContinuedBesideUndo`. */
+  overtakenCall?: string;
   /** See `keepsOutdatedChild`. */
   hasOutdatedChild?: boolean;
 }
@@ -64,6 +66,11 @@ export function holdForRetry(s: State, row: number, removed: Uint8Array[], retry
     return {
       kind: HoldKind.REPETITION,
       reason: `the job would rely on step ${quoted(retry.undoneStep)}, which a later step may have undone`,
+    };
+  if (retry.overtakenCall !== undefined)
+    return {
+      kind: HoldKind.REPETITION,
+      reason: `the child job of step ${quoted(retry.overtakenCall)} would continue beside a step that may undo what it needs, unless you delete that child`,
     };
   const startsChild = s.jobs.hasFlag(row, hasUnrecordedChildren) || removed.some(isCall);
   if (startsChild && totalsOf(s, row)?.hasIntervention) return replacesChild;

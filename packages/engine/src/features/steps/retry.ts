@@ -80,7 +80,7 @@ import {
   unlink,
   usesSteps,
 } from "./tables.js";
-import { abandonedUndos, describeUndos, recordsOf } from "./unfinished-undos.js";
+import { abandonedUndos, callContinuedBesideUndo, describeUndos, recordsOf } from "./unfinished-undos.js";
 
 const record = new StepRecordReader();
 const unread = new UnreadSignalReader();
@@ -159,6 +159,7 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader, queue
     hasCompleted: job.state === JobState.completed,
     changesCourse: repeatsSettledFailure(steps, isRepeated) || renewsCancelledKey(steps, runsAgain, options),
     undoneStep: keptUndoneWork(steps, runsAgain, options),
+    overtakenCall: callContinuedBesideUndo(steps, isRepeated, isContinued),
     hasOutdatedChild: keepsOutdatedChild(steps, options),
   });
   if (hold !== undefined) holdLater(s, row, hold);

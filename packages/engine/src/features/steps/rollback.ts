@@ -44,7 +44,7 @@ export function declareUndo(run: Run, name: string, undoKey: string): void {
  */
 export function requireUndo(run: Run, call: Step): void {
   const { hasRollback, hadUndo } = run.journal;
-  if (hasRollback && hadUndo && call.childHasUndos) declareUndo(run, nameOf(readStep(call)), childIdOf(call));
+  if (hasRollback && hadUndo && readStep(call).childHasUndos) declareUndo(run, nameOf(readStep(call)), childIdOf(call));
 }
 
 /** Starts the rollback of a running job that needs one. `error` is why it has failed, and is undefined if it was cancelled. */
@@ -108,6 +108,13 @@ export function noteAbandonedChildren(run: Run): void {
 export function markBlocking(run: Run, call: Step): void {
   const ifFinished = !call.isOpen && { childUndoUnfinished: true, childCheckedVersion: run.journal.version + 1 };
   changeStep(run, call, { blocksRollback: true, ...ifFinished });
+}
+
+/** Records that a call's child has completed work that it would have undone after a failure. */
+export function markChildHasUndos(run: Run, call: Step): void {
+  const { childHasUndos, detached } = readStep(call);
+  if (childHasUndos || detached) return;
+  changeStep(run, call, { childHasUndos: true, ...(!call.isOpen && { childCheckedVersion: run.journal.version + 1 }) });
 }
 
 /** Records that a job is rolling back, and stops its steps. With `isRetry`, its children run the undos that they have left. */

@@ -45,7 +45,9 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   if (fromStep !== "" && !findRecord(steps, fromStep)) return noSuchStep(id, fromStep);
   const hasRollback = findRollback(steps) !== undefined;
   if (force && !startsOver(options) && !(hasRollback && hasBlockingChild(steps))) return needlessForce(id);
-  const ofRollback = hasRollback || job.state === JobState.dead ? rollbackRetryRefusal(id, steps, options) : undefined;
+  const mustUndo =
+    hasRollback || job.state === JobState.dead || (job.state === JobState.cancelled && losesUndo(steps, options));
+  const ofRollback = mustUndo ? rollbackRetryRefusal(id, steps, options) : undefined;
   if (ofRollback !== undefined || keepSteps || force || continuesRollback(steps, options)) return ofRollback;
   if (fromStep !== "" || fromStart) {
     const isRepeated = selectRepeated(steps, options);
@@ -54,6 +56,12 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   }
   const refusal = plainRetryRefusal(job, id, steps);
   return refusal && (undoRefusal([adviceOnUndos(id, unfinishedUndos(steps))], "from_step") ?? refusal);
+}
+
+/** Reports whether a retry would start a step afresh whose undo has not run, as after a forced cancellation. */
+function losesUndo(steps: Uint8Array[], options: RetryOptions): boolean {
+  const isRepeated = selectRepeated(steps, options);
+  return startsOver(options) && steps.some((bytes) => hasUndo(record.read(bytes)) && isRepeated(record));
 }
 
 function continuesRollback(steps: Uint8Array[], options: RetryOptions): boolean {

@@ -46,7 +46,6 @@ export type Journal = RowIn<typeof journalTable>;
  * - `begunFence` is the fencing token of the lease under which the step's function is running, if the worker has said so.
  * - `isDormant` marks an open call whose child has finished or is gone. See `continuation.ts`.
  * - `onlyChecksChild` marks a dormant call that only looks at how its child has ended, because nobody has asked for a retry.
- * - `childHasUndos` marks a call whose child has completed work that it would have undone after a failure.
  * - `wasUndeleted` marks a call whose child has finished while the job was deleted, until that child runs again.
  * - While the job is cancelling, `isCancelling` marks a call whose child is cancelled too, and `isProtected` a step that
  *   is uncancellable or may be undoing earlier work.
@@ -59,7 +58,7 @@ export const stepTable = defineTable({
   rowsOfJob: (s, row): AnyRow[] => stepsOf(s, findJournal(s, row)),
   numbers: ["prev", "next", "jobSeq", "childSeq", "suspension", "lastListener", "settledFence", "begunFence"],
   integers: ["version", "kind", "size", "openChildren"],
-  flags: ["isOpen", "isDormant", "onlyChecksChild", "isCancelling", "isProtected", "childHasUndos", "wasUndeleted"],
+  flags: ["isOpen", "isDormant", "onlyChecksChild", "isCancelling", "isProtected", "wasUndeleted"],
 });
 export type Step = RowIn<typeof stepTable>;
 

@@ -10,7 +10,7 @@ import type { State } from "../../core/state.js";
 import { cutText, encodeUtf8, textOf } from "../../core/tables/bytes.js";
 import { allSteps } from "./cancellation.js";
 import { hasUndo, nameOf } from "./records.js";
-import { errorAfterRollback, isUndo } from "./rollback-records.js";
+import { errorAfterRollback, findRollback, isUndo } from "./rollback-records.js";
 import { hasChild, isJobCancelled, type Selection, sortedBy } from "./selection.js";
 import { setbackVersion } from "./setbacks.js";
 import { findRun } from "./tables.js";
@@ -19,7 +19,7 @@ const record = new StepRecordReader();
 
 /** Returns the records of the steps that may have failed to undo something, in the order of their creation. */
 export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
-  const firstSetback = steps.reduce((min, bytes) => Math.min(min, setbackVersion(record.read(bytes)) || min), Infinity);
+  const firstSetback = firstSetbackVersion(steps);
   return sortedBy("createdVersion", steps).filter((bytes) => {
     const r = record.read(bytes);
     if (r.childUndoUnfinished) return true;
@@ -29,6 +29,10 @@ export function unfinishedUndos(steps: Uint8Array[]): Uint8Array[] {
       return false;
     return r.uncancellable || r.afterVersion >= firstSetback;
   });
+}
+
+function firstSetbackVersion(steps: Uint8Array[]): number {
+  return steps.reduce((min, bytes) => Math.min(min, setbackVersion(record.read(bytes)) || min), Infinity);
 }
 
 /** Returns the step records of a job that is not in the archive yet. */
@@ -68,6 +72,26 @@ export function adviceOnUndos(id: string, undos: Uint8Array[]): string {
  * without waiting for the other children, and a child that the handler cancels still finishes its running function.
  */
 export function describeOvertakenChild(steps: Uint8Array[], among: Selection = () => true): string | undefined {
+  const name = findOvertakenCall(steps, among);
+  return (
+    name &&
+    `The handler went on from a failure without waiting for the child job of step ${quoted(name)}, which may therefore have acted after an undo. Check what that child has done, and wait for all children before you undo their work.`
+  );
+}
+
+/** Returns the name of a call whose child a retry would continue together with a step that may undo what that child needs. */
+export function callContinuedBesideUndo(
+  steps: Uint8Array[],
+  isRepeated: Selection,
+  isContinued: Selection,
+): string | undefined {
+  const runsUndo = unfinishedUndos(steps).some((bytes) => isRepeated(record.read(bytes)) || isContinued(record));
+  if (!runsUndo || findRollback(steps)) return undefined;
+  const firstSetback = firstSetbackVersion(steps);
+  return findOvertakenCall(steps, (r) => r.createdVersion < firstSetback && isContinued(r) && !isRepeated(r));
+}
+
+function findOvertakenCall(steps: Uint8Array[], among: Selection): string | undefined {
   const handled = steps.reduce((max, bytes) => {
     const r = record.read(bytes);
     return r.state === StepState.FAILED ? Math.max(max, r.handledVersion) : max;
@@ -78,10 +102,7 @@ export function describeOvertakenChild(steps: Uint8Array[], among: Selection = (
     if (hasUndo(r)) return false;
     return r.state === StepState.COMPLETED ? r.finishedVersion > handled : r.state !== StepState.FAILED;
   });
-  return (
-    call &&
-    `The handler went on from a failure without waiting for the child job of step ${quoted(nameOf(record.read(call)))}, which may therefore have acted after an undo. Check what that child has done, and wait for all children before you undo their work.`
-  );
+  return call && nameOf(record.read(call));
 }
 
 /** A handler often throws its first error again after its undo has failed. Returns an error that does not hide that. */

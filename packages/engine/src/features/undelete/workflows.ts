@@ -50,7 +50,7 @@ import { findHold, holdFor, holdWith, release } from "./holds.js";
 const journalColumns = ["suspension", "needed", "hasUncheckedCost", "hadUndo"] as const;
 const stepColumns = [
   ...["version", "dueMs", "childSeq", "suspension", "settledFence", "begunFence", "openChildren"],
-  ...["onlyChecksChild", "isCancelling", "isProtected", "childHasUndos"],
+  ...["onlyChecksChild", "isCancelling", "isProtected"],
 ] as const;
 const cancellationColumns = [
   ...["fence", "version", "handledVersion", "protectedAfter", "allowance", "renewals", "isRaised", "hasStartedUndos"],

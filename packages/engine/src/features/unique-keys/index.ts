@@ -74,7 +74,7 @@ export const uniqueKeys = defineFeature({
       return true;
     },
     findOriginal,
-    admit: (s, r, isUnattended) => (isUnattended ? undefined : cancellingHolderRefusal(s, r)),
+    admit: cancellingHolderRefusal,
     findDuplicate: (s, r, queue) => uniqueKeyHolder(s, queue, r),
     absorbed: takeIdempotencyKey,
     created(s, row, r, queue) {
@@ -164,7 +164,7 @@ function cancellingHolderRefusal(s: State, r: EnqueueRequestReader): Refusal | u
   return refuse("WRONG_STATE", message, { field: "unique_key" });
 }
 
-/** Returns the job of which a request is a duplicate. A cancelling job gives way to a job that the server adds by itself. */
+/** Returns the job of which a request is a duplicate. A cancelling job has no duplicates, because they are rejected. */
 export function uniqueKeyHolder(s: State, queue: Queue, r: EnqueueRequestReader): JobRef | undefined {
   const holder = r.uniqueKeyEnd === r.uniqueKeyStart ? undefined : holderOf(s, queue.serial, uniqueKey(r));
   return holder && !isCancelling(s, holder) ? holder : undefined;
@@ -185,7 +185,7 @@ function holderOf(s: State, scope: number, key: Uint8Array): JobRef | undefined 
   return holds ? table.job(lock) : undefined;
 }
 
-/** Returns the lock that a job holds, or -1. Another job may have taken it from a cleared or cancelling job. */
+/** Returns the lock that a job holds, or -1. Another job may have taken it from a cleared job. */
 function lockOfJob(s: State, row: number): number {
   const lock = s.jobs.lock(row);
   const table = locks.of(s);
