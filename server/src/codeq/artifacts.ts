@@ -1,3 +1,5 @@
+// Stores the artifacts that a worker sends with a task's result, either as files or, in a cluster, with the job itself.
+
 import { lstat, mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative, resolve, sep } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -6,7 +8,7 @@ import { type Call, RpcError, rejected } from "@corvo/transport";
 import type { StoredArtifact } from "../features/artifacts/stored-outcome.js";
 import { type ArtifactSpace, folderOf } from "./artifact-space.js";
 import { codeqCaller } from "./caller.js";
-import { wrong } from "./create.js";
+import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 
 export interface ArtifactToStore {
@@ -16,33 +18,46 @@ export interface ArtifactToStore {
   contentType?: string;
 }
 
-interface Place {
+/** Where a caller's artifacts are stored. */
+interface ArtifactStorage {
   space: ArtifactSpace;
-  /** For which the files count. */
+  /** The namespace whose share of the disk the files count against. */
   namespace: string;
-  /** True: other nodes answer for the task, too. */
+  /** This is true in a cluster, where other nodes may serve the task too. */
   inCluster?: boolean;
-  /** True: other nodes do not have the directory. */
+  /** This is true if the directory is not shared with other nodes. */
   isLocal?: boolean;
 }
 
-/** No setting, and codeQ's default, which its settings often repeat. */
+/**
+ * The settings that mean a directory on this node only: none at all, and codeQ's default, which configurations often
+ * repeat.
+ */
 const localDirectories = ["", "/tmp/codeq-artifacts"];
 
-export function placeOf({ artifactSpace, membership, options }: CodeqDeps, call: Call): Place {
+export function artifactStorageOf({ artifactSpace, membership, options }: CodeqDeps, call: Call): ArtifactStorage {
   const isLocal = localDirectories.includes(options.codeq.localArtifactsDir);
   return { space: artifactSpace, namespace: codeqCaller(call).namespace, inCluster: membership !== undefined, isLocal };
 }
 
-/** Of all contents that are stored with one job, in base64. The checkpoint of a failed one has them, beside the error. */
+/**
+ * The maximum total size, in Base64, of the artifacts that are stored with one job. A failed task keeps them in its
+ * checkpoint, along with its error.
+ */
 const withJobBytesMax = 176 * 1024;
-/** Of all files of one task. It can have several results: an administrator can make an ended task run again. */
+/**
+ * The maximum total size of one task's files. They can come from several results, because an admin can run a finished
+ * task again.
+ */
 const taskBytesMax = 64 * 1024 * 1024;
-/** Of one name. Each part but the last is a directory, which takes space, too. */
+/** The maximum number of path segments in an artifact's name. Each directory uses disk space too. */
 const namePartsMax = 8;
-/** Node takes quadratic time to resolve a path. */
+/** An artifact's name is limited because Node takes quadratic time to resolve a path. */
 const nameLengthMax = 1024;
-/** What each file, directory and receipt counts beside its content. Usual file systems have one inode for so many bytes. */
+/**
+ * Each file, directory and receipt counts this much in addition to its content. Common file systems have one inode per
+ * 16 KiB.
+ */
 const entryBytes = 16 * 1024;
 
 interface ArtifactFile {
@@ -52,25 +67,25 @@ interface ArtifactFile {
 }
 
 export interface StoredArtifacts {
-  /** Where they are, in the given order. */
+  /** The name and URL of each artifact, in the order in which they were sent. */
   artifacts: StoredArtifact[];
-  /** For a result that was refused: deletes what was added to the files of the task. */
+  /** Deletes the files that were added. Call it if the result is rejected. */
   discard(): Promise<void>;
 }
 
 /** Stores all files of a result, or none. Calls for one task must not overlap. */
 export async function storeArtifacts(
-  place: Place,
+  storage: ArtifactStorage,
   taskId: string,
   given: readonly ArtifactToStore[],
 ): Promise<StoredArtifacts> {
-  const folder = folderOf(place.space.directory, taskId);
-  const { artifacts, files } = planned(place, folder, given);
+  const folder = folderOf(storage.space.directory, taskId);
+  const { artifacts, files } = planArtifacts(storage, folder, given);
   if (files.length === 0) return { artifacts, discard: async () => {} };
   const before = await sizesIn(folder);
   const after = new Map([...before, ...files.map(({ path, content }) => [path, content.length] as const)]);
   if ([...after.values()].reduce((sum, bytes) => sum + bytes, 0) > taskBytesMax)
-    throw wrong(`the task's artifacts are larger than the limit of ${taskBytesMax} bytes in total`);
+    throw invalidRequest(`the task's artifacts are larger than the limit of ${taskBytesMax} bytes in total`);
   const discard = async (): Promise<void> => {
     for (const path of (await sizesIn(folder)).keys())
       if (!before.has(path)) await rm(path, { recursive: true, force: true });
@@ -84,7 +99,7 @@ export async function storeArtifacts(
   };
   const replaces = files.some(({ path }) => before.has(path));
   try {
-    const release = await place.space.take({ taskId, namespace: place.namespace, bytes }, writeAll, replaces);
+    const release = await storage.space.take({ taskId, namespace: storage.namespace, bytes }, writeAll, replaces);
     return { artifacts, discard: () => discard().then(release) };
   } catch (cause) {
     await discard();
@@ -97,17 +112,17 @@ function partsOf(folder: string, path: string): number {
 }
 
 /**
- * Checks the artifacts of a result, and chooses their places. One with a URL stays there; one without content is left out. In a
- * cluster, contents are stored with the job as `data:` URLs, so every node has them. Those that do not fit need a directory that
- * the nodes share.
+ * Validates a result's artifacts and decides where each one goes. An artifact with a URL is not copied, and one with
+ * neither a URL nor content is left out. In a cluster, content is stored with the job as a `data:` URL, so that every
+ * node has it. Content that does not fit there needs a directory that all nodes share.
  */
-function planned(
-  { inCluster, isLocal }: Place,
+function planArtifacts(
+  { inCluster, isLocal }: ArtifactStorage,
   folder: string,
   given: readonly ArtifactToStore[],
 ): { artifacts: StoredArtifact[]; files: ArtifactFile[] } {
   if (given.length > limits.artifactsMax)
-    throw wrong(`the result has ${given.length} artifacts, but the limit is ${limits.artifactsMax}`);
+    throw invalidRequest(`the result has ${given.length} artifacts, but the limit is ${limits.artifactsMax}`);
   const artifacts: StoredArtifact[] = [];
   const files: ArtifactFile[] = [];
   let room = inCluster ? withJobBytesMax : -1;
@@ -115,10 +130,10 @@ function planned(
     if (url !== "") artifacts.push({ name, url });
     if (url !== "" || contentBase64 === "") continue;
     if (name.length > nameLengthMax)
-      throw wrong(`an artifact's name is longer than the limit of ${nameLengthMax} characters`);
+      throw invalidRequest(`an artifact's name is longer than the limit of ${nameLengthMax} characters`);
     const path = resolve(folder, name);
     if (!path.startsWith(folder + sep) || partsOf(folder, path) > namePartsMax)
-      throw wrong(`artifact "${name}": invalid name; use a short relative path, such as reports/summary.pdf`);
+      throw invalidRequest(`artifact "${name}": invalid name; use a short relative path, such as reports/summary.pdf`);
     const content = decoded(name, contentBase64);
     const bytes = Math.ceil(content.length / 3) * 4;
     if (bytes <= room) {
@@ -127,17 +142,20 @@ function planned(
       continue;
     }
     if (inCluster && isLocal)
-      throw wrong(
+      throw invalidRequest(
         `artifact "${name}": too large for a cluster to store with the task; send a URL instead, or set localArtifactsDir to a directory that all nodes share`,
       );
-    if (files.some((file) => file.path === path)) throw wrong(`artifact "${name}": another artifact has the same name`);
+    if (files.some((file) => file.path === path))
+      throw invalidRequest(`artifact "${name}": another artifact has the same name`);
     files.push({ name, path, content });
     artifacts.push({ name, url: pathToFileURL(path).href });
   }
   return { artifacts, files };
 }
 
-/** Bytes of a file, or of a directory (0) and all that it contains, by path. Empty: it cannot be found. */
+/**
+ * Returns the size of every file at or below a path. Directories have size 0, and a missing path gives an empty map.
+ */
 async function sizesIn(path: string, sizes = new Map<string, number>()): Promise<Map<string, number>> {
   const found = await lstat(path).catch(() => undefined);
   if (found === undefined) return sizes;
@@ -147,9 +165,9 @@ async function sizesIn(path: string, sizes = new Map<string, number>()): Promise
 }
 
 function decoded(name: string, contentBase64: string): Buffer {
-  // Line breaks stay: the decoder skips them faster than they can be removed.
+  // Line breaks are left in, because the decoder skips them faster than we could remove them.
   if (!/^[A-Za-z0-9+/\r\n]*(=[\r\n]*){0,2}$/.test(contentBase64))
-    throw wrong(`artifact "${name}": the content is not base64`);
+    throw invalidRequest(`artifact "${name}": the content is not base64`);
   return Buffer.from(contentBase64, "base64");
 }
 
