@@ -1,3 +1,5 @@
+// Tests when snapshots are written, and how much of the log is deleted afterwards.
+
 import type { Engine } from "@corvo/engine";
 import type { RaftNode } from "@corvo/raft";
 import type { ArchiveStore, LogStore, SnapshotStore } from "@corvo/storage";
@@ -5,7 +7,7 @@ import { expect, test } from "vitest";
 import { FakeClock } from "../test/fake-clock.js";
 import { Snapshotter } from "./snapshotter.js";
 
-/** A snapshotter with stores that only count. `apply` logs entries, by default of 100 bytes. */
+/** Creates a snapshotter with fake stores that count calls. `apply` logs entries, by default of 100 bytes. */
 function room(given: {
   thresholdEntries: number;
   logBytesMin: number;
@@ -64,6 +66,13 @@ function room(given: {
   };
   return { clock, engine, cuts, entriesKept, deletedThrough, snapshotter, apply };
 }
+
+test("entries that are applied during a shutdown start no snapshot", async () => {
+  const { cuts, apply, snapshotter } = room({ thresholdEntries: 10, logBytesMin: 0 });
+  await snapshotter.stop();
+  await apply(20);
+  expect(cuts).toEqual([]);
+});
 
 test("with a threshold alone, a snapshot follows after so many entries", async () => {
   const { cuts, apply } = room({ thresholdEntries: 50, logBytesMin: 0 });
