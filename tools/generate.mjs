@@ -28,17 +28,26 @@ const compileCache = { NODE_COMPILE_CACHE: join(root, "node_modules/.cache/compi
  */
 const targets = {
   ts: { template: "buf.gen.yaml", folder: "gen/ts/src", prepare: () => undefined },
-  go: { template: "buf.gen.go.yaml", folder: "gen/go", prepare: prepareGo, plugins: ["go.mod", "go.sum", "grpcgo"] },
+  go: {
+    template: "tools/protogen/buf.gen.go.yaml",
+    folder: "gen/go",
+    prepare: prepareGo,
+    plugins: ["go.mod", "go.sum", "grpcgo"],
+  },
   python: {
-    template: "buf.gen.python.yaml",
+    template: "tools/protogen/buf.gen.python.yaml",
     folder: "gen/python",
     prepare: preparePython,
     plugins: ["requirements.txt", "protoc_gen_grpc_python.py"],
   },
-  openapi: { template: "buf.gen.openapi.yaml", folder: "gen/openapi", prepare: () => undefined },
-  reference: { template: "buf.gen.reference.yaml", folder: "docs/reference/api", prepare: () => undefined },
-  access: { template: "buf.gen.access.yaml", folder: "gen/access", prepare: () => undefined },
-  sdks: { template: "buf.gen.sdks.yaml", prepare: () => undefined },
+  openapi: { template: "tools/protogen/buf.gen.openapi.yaml", folder: "gen/openapi", prepare: () => undefined },
+  reference: {
+    template: "tools/protogen/buf.gen.reference.yaml",
+    folder: "docs/reference/api",
+    prepare: () => undefined,
+  },
+  access: { template: "tools/protogen/buf.gen.access.yaml", folder: "gen/access", prepare: () => undefined },
+  sdks: { template: "tools/protogen/buf.gen.sdks.yaml", prepare: () => undefined },
 };
 
 const named = process.argv.slice(2).filter((word) => word !== "--check");
@@ -126,7 +135,7 @@ function prepareGo() {
 function preparePython() {
   if (!run("python3", ["--version"], true).ok) return "Python is not installed";
   try {
-    npmTool("protoc", "25.9.0"); // See buf.gen.python.yaml.
+    npmTool("protoc", "25.9.0"); // See tools/protogen/buf.gen.python.yaml.
   } catch (error) {
     return `protoc cannot be installed\n${error.message}`;
   }

@@ -84,10 +84,10 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "step <job-id>",
+    command: "commit <job-id>",
     cases: [
       {
-        line: `step {id} --result '{"n":1}' --job '{"queue":"{queue}.b"}'`,
+        line: `commit {id} --result '{"n":1}' --job '{"queue":"{queue}.b"}'`,
         given: aFetchedJob,
         out: /^Job \{id\}: completed; added job_\S+\n$/,
       },

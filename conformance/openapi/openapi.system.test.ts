@@ -39,7 +39,7 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/limits/{name}": { request_id: "" }, // A reused request ID is reported before the lack of queues and patterns.
   "/api/v1/admin/undelete": { copies: [] }, // Only `corvo undelete` can make a copy of a job.
   // Each of these requests gets a new running job. Other values would name somebody else's lease, or reuse a request ID.
-  "/api/v1/jobs/{job_id}/step": { fence: 0, worker_id: "", attempt: 0, request_id: "" },
+  "/api/v1/jobs/{job_id}/commit": { fence: 0, worker_id: "", attempt: 0, request_id: "" },
 };
 
 let server: TestServer;
@@ -83,7 +83,7 @@ async function checkOperation(described: Described, seed: number): Promise<void>
 
   const faults: string[] = [];
   const check = async (request: Request, isExpected: (answer: Answer) => boolean, what: string): Promise<void> => {
-    const needsJob = described.template === "/api/v1/jobs/{job_id}/step";
+    const needsJob = described.template === "/api/v1/jobs/{job_id}/commit";
     const path = pathOf(described, needsJob ? await withRunningJob(request) : request);
     const answer = await send(described.method, path, request.body);
     if (!isExpected(answer)) faults.push(`${what.slice(0, 200)} got ${answer.status} ${answer.text.slice(0, 200)}`);

@@ -116,7 +116,7 @@ export const workflowRows: readonly Row[] = [
   },
   {
     method: "POST",
-    path: "/jobs/{id}/step",
+    path: "/jobs/{id}/commit",
     cases: [
       {
         what: "acknowledged, with a child",
@@ -134,7 +134,7 @@ export const workflowRows: readonly Row[] = [
       },
       {
         what: "unknown job",
-        at: "/jobs/job_00000000000000000000000000/step",
+        at: "/jobs/job_00000000000000000000000000/commit",
         body: {},
         status: 404,
         code: "NOT_FOUND",

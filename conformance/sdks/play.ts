@@ -248,7 +248,7 @@ export async function play(one: Case, driver: Driver, bed: Bed): Promise<string 
   const prefix = `c${++played}-`;
   const names = new Set<string>();
   const scope: Scope = {
-    // The reason for which an ack, a release or a step of an unknown job is rejected, with any number of shards. A tenant
+    // The reason for which an ack, a release or a commit of an unknown job is rejected, with any number of shards. A tenant
     // gets the same reason as for a finished job, so that it cannot learn when another tenant's job ends.
     values: { unknownClaim: bed.namespace === undefined ? "NOT_FOUND" : "WRONG_STATE" },
     nowMs: await bed.advance(0, false),

@@ -93,7 +93,7 @@ func (c *Client) Commit(ctx context.Context, id string, fence uint64, commit Com
 				Message: "a commit can add at most 10,000 jobs or 15 MiB; split the jobs over several commits"}
 		}
 	}
-	answer, err := call(ctx, c, c.rpc.worker.Step, &corvov1.StepRequest{
+	answer, err := call(ctx, c, c.rpc.worker.Commit, &corvov1.CommitRequest{
 		JobId:          id,
 		Fence:          fence,
 		Jobs:           jobs,

@@ -21,7 +21,7 @@ import (
 var notOffered = map[string][]string{
 	"the fence identifies the lease": {
 		"AckBatchItem.worker_id", "AckBatchItem.attempt", "AckRequest.worker_id", "AckRequest.attempt",
-		"FailRequest.worker_id", "FailRequest.attempt", "StepRequest.worker_id", "StepRequest.attempt",
+		"FailRequest.worker_id", "FailRequest.attempt", "CommitRequest.worker_id", "CommitRequest.attempt",
 		"ReleaseRequest.worker_id", "ReleaseRequest.attempt", "HeartbeatJobUpdate.worker_id", "HeartbeatJobUpdate.attempt",
 	},
 	"the SDK sets another field with the same meaning": {

@@ -139,7 +139,7 @@ it("deletes a customer's child jobs by tag, and keeps the budget of a tag that a
 async function commitChild(client: Rest, options: Record<string, unknown>, child: object) {
   await client.add("parent", options);
   const { job_id, fence } = await client.take("parent");
-  return await client.post(`jobs/${job_id}/step`, { fence, keep: true, jobs: [child] });
+  return await client.post(`jobs/${job_id}/commit`, { fence, keep: true, jobs: [child] });
 }
 
 async function inNewNamespace(name: string): Promise<Rest> {
@@ -230,7 +230,7 @@ it("limits how many tags the children of one request inherit, because merging th
   const { job_id, fence } = await rest.take("tagged");
   const commit = async (count: number, more = {}) =>
     (
-      await rest.post(`jobs/${job_id}/step`, {
+      await rest.post(`jobs/${job_id}/commit`, {
         fence,
         validate_only: true,
         jobs: Array(count).fill({ queue: "z", ...more }),

@@ -70,7 +70,7 @@ const limit = async () => {
 /** Requests that are accepted as they are. Other methods get `usual`. */
 const requests: Record<string, () => Init | Promise<Init>> = {
   Ack: agent,
-  Step: agent,
+  Commit: agent,
   AckBatch: async () => ({ items: [await agent()] }),
   Fail: active,
   Release: active,

@@ -21,7 +21,7 @@ const cases = layouts.flatMap((layout) =>
   scaled<readonly TransportName[]>(["connect", "rest"], transports).map((transport) => ({ layout, transport })),
 );
 
-it("a step's child cannot have a chain or dependencies in JSON text", async () => {
+it("a commit's child cannot have a chain or dependencies in JSON text", async () => {
   const { rest } = await serve(withoutSearch);
   await rest.add("parent");
   const { job_id, fence } = await rest.take("parent");
@@ -62,7 +62,7 @@ describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({
     enqueue = async (key, access, chain) => {
       const headers = { "x-api-key": key };
       let leased: string | undefined;
-      if (access.method.name === "Step") {
+      if (access.method.name === "Commit") {
         await fresh.rest.post("enqueue", { queue: "stepping" }, headers);
         leased = (await fresh.rest.post("fetch", { queues: ["stepping"], worker_id: "w", timeout: 5 }, headers)).json
           .job_id;
@@ -109,7 +109,7 @@ describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({
       const key = await keyOf(namespace);
       // A job can only depend on earlier IDs, and each shard counts for itself, so the caller's shard has to be ahead.
       await fresh.rest.post("enqueue/batch", { jobs: Array(100).fill({ queue: "earlier" }) }, { "x-api-key": key });
-      for (const access of methods.filter(({ method }) => ![...ofSchedules, "Step"].includes(method.name))) {
+      for (const access of methods.filter(({ method }) => ![...ofSchedules, "Commit"].includes(method.name))) {
         const theirs: string = (await fresh.rest.post("enqueue", { queue: "mail" }, { "x-api-key": acme })).json.job_id;
         const never = `job_${"0".repeat(16)}${theirs.slice(20)}`;
         const seen = [];

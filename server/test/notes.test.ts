@@ -90,7 +90,7 @@ it("records a job's creator only if it is the sender, however the job is enqueue
   expect(await rest.job(parent)).toMatchObject({ state: "completed", creator: own });
 });
 
-it.each(["ack", "step"] as const)("returns the worker's hold reason to a retried %s", async (method) => {
+it.each(["ack", "commit"] as const)("returns the worker's hold reason to a retried %s", async (method) => {
   const jobId = await server.rest.add(method, { agent: {} });
   const fence = BigInt((await server.rest.take(method)).fence);
   const send = () =>

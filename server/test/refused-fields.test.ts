@@ -19,7 +19,7 @@ it.each([
   ["POST", `ack/${absent}`, {}, 400, "job_id"],
   ["POST", `fail/${absent}`, { error: "e" }, 400, "job_id"],
   ["POST", `release/${absent}`, {}, 404, "job_id"],
-  ["POST", `jobs/${absent}/step`, { checkpoint: {} }, 404, "job_id"],
+  ["POST", `jobs/${absent}/commit`, { checkpoint: {} }, 404, "job_id"],
   ["POST", `jobs/${absent}/replay`, { from: 1 }, 400, "job_id"],
   ["POST", `jobs/${absent}/retry`, {}, 400, "job_id"],
   ["DELETE", `jobs/${absent}`, undefined, 404, "job_id"],

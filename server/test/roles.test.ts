@@ -25,12 +25,12 @@ describe("roles", () => {
     await call(
       "POST",
       "/auth/roles",
-      { name: "committer", permissions: [{ resource: "jobs", actions: ["step"] }] },
+      { name: "committer", permissions: [{ resource: "jobs", actions: ["commit"] }] },
       admin,
     );
     const key = as(await newKey({ name: "committer", role: "committer" }));
     const rest = auth.server.rest.with(admin);
-    const path = `/jobs/${await rest.add("commits")}/step`;
+    const path = `/jobs/${await rest.add("commits")}/commit`;
     const { fence } = await rest.take("commits");
     expect((await call("POST", path, { fence, jobs: [{ queue: "commits" }] }, key)).status).toBe(403);
     expect((await call("POST", path, { fence }, key)).status).toBe(200);

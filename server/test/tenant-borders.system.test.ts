@@ -78,7 +78,7 @@ describe.each(allLayouts)("$name", (layout) => {
       const job = { queue: "mail", batch_id: (await acme.post("batch", { callback_queue })).json.batch_id };
       const answers = [
         await mail.post("enqueue", job),
-        await mail.post(`jobs/${parent}/step`, { keep: true, jobs: [job] }),
+        await mail.post(`jobs/${parent}/commit`, { keep: true, jobs: [job] }),
       ];
       expect(answers.map(({ json }) => json.reason)).toEqual([reason, reason]);
     }

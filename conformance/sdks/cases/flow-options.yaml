@@ -76,7 +76,7 @@
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, jobs: [{ queue: =next, payload: 1, options: *both }] }
+    - commit: { id: $job.id, fence: $job.fence, jobs: [{ queue: =next, payload: 1, options: *both }] }
     - *hasBoth
 
 - name: "a job with {what} is rejected"

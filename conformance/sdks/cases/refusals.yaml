@@ -98,11 +98,11 @@
 # holds its lease, it is active, the content is right. A job that is not active has no holder (§4), so its state is the reason.
 - name: an unknown job comes before a step that has a result but keeps the job
   steps:
-    - step: { id: job_18000000000000000000000001, fence: "7", keep: true, result: 1 }
+    - commit: { id: job_18000000000000000000000001, fence: "7", keep: true, result: 1 }
       fails: $unknownClaim
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, keep: true, result: 1 }
+    - commit: { id: $job.id, fence: $job.fence, keep: true, result: 1 }
       fails: INVALID_VALUE
 
 - name: "the state of the job comes before the fence of {verb}"
@@ -143,9 +143,9 @@
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: "999999999999", jobs: [{ queue: =more, payload: 1, options: { batchId: batch_00000000000000000000000001 } }] }
+    - commit: { id: $job.id, fence: "999999999999", jobs: [{ queue: =more, payload: 1, options: { batchId: batch_00000000000000000000000001 } }] }
       fails: STALE_FENCE
-    - step: { id: $job.id, fence: $job.fence, jobs: [{ queue: =more, payload: 1, options: { batchId: batch_00000000000000000000000001 } }] }
+    - commit: { id: $job.id, fence: $job.fence, jobs: [{ queue: =more, payload: 1, options: { batchId: batch_00000000000000000000000001 } }] }
       fails: NOT_FOUND
 
 - name: the role app may schedule, subscribe and cancel, but not destroy a queue

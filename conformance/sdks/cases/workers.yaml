@@ -130,7 +130,7 @@
       as: job
     - event: { event: started, worker: =w }
       as: run
-    - step: { run: $run.run, result: 7, jobs: [{ queue: =more, payload: 2 }] }
+    - commit: { run: $run.run, result: 7, jobs: [{ queue: =more, payload: 2 }] }
       gives: { state: completed }
     - finish: { run: $run.run, outcome: { return: ignored } }
     - job: { id: $job.id }

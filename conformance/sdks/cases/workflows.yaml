@@ -163,7 +163,7 @@
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, result: { pages: 2 }, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2 }] }
+    - commit: { id: $job.id, fence: $job.fence, result: { pages: 2 }, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2 }] }
       gives: { state: completed, jobIds: [$any, $any] }
     - job: { id: $job.id }
       gives: { state: completed, result: { pages: 2 } }
@@ -177,7 +177,7 @@
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2, options: { uniqueKey: $long:256 } }] }
+    - commit: { id: $job.id, fence: $job.fence, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2, options: { uniqueKey: $long:256 } }] }
       fails: TOO_LARGE|INVALID_ARGUMENT
     - job: { id: $job.id }
       gives: { state: active }
@@ -188,7 +188,7 @@
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, keep: true, checkpoint: { page: 2 }, jobs: [{ queue: =pages, payload: 1 }] }
+    - commit: { id: $job.id, fence: $job.fence, keep: true, checkpoint: { page: 2 }, jobs: [{ queue: =pages, payload: 1 }] }
       gives: { state: active }
     - job: { id: $job.id }
       gives: { state: active, checkpoint: { page: 2 } }
@@ -197,9 +197,9 @@
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
+    - commit: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
       as: one
-    - step: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
+    - commit: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
       gives: { jobIds: [$one.jobIds.0] }
     - fetch: { queues: [=pages], count: 9, waitMs: 0 }
       gives: { jobs: [{}] }

@@ -212,8 +212,8 @@ export const rawVerbs: Readonly<Record<string, RawVerb>> = {
       ),
     }),
   },
-  step: {
-    method: worker.step,
+  commit: {
+    method: worker.commit,
     request: (args) => ({
       job_id: args.id,
       fence: args.fence,

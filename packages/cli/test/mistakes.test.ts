@@ -73,9 +73,9 @@ test("everything together needs no target", async () => {
   expect(await corvo("budget delete global")).toMatchObject({ code: 0, out: "Budget deleted for global:*\n" });
 });
 
-test("a step or a release in the wrong state ends as other verbs do", async () => {
+test("a commit or a release in the wrong state ends as other verbs do", async () => {
   for (const [verb, path] of [
-    ["step", `/api/v1/jobs/${jobA}/step`],
+    ["commit", `/api/v1/jobs/${jobA}/commit`],
     ["release", `/api/v1/release/${jobA}`],
   ]) {
     server.on(`POST ${path}`, 400, {

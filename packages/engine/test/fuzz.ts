@@ -18,6 +18,7 @@ import {
   type EnqueueRequestInit,
   encodeAckBatchRequest,
   encodeAckRequest,
+  encodeCommitRequest,
   encodeEnqueueBatchRequest,
   encodeEnqueueRequest,
   encodeFailRequest,
@@ -26,7 +27,6 @@ import {
   encodeHeartbeatRequest,
   encodeLifecycleStreamRequest,
   encodeReleaseRequest,
-  encodeStepRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, formatJobId, Verb } from "@corvo/protocol";
 import { encode } from "../src/core/tables/bytes.js";
@@ -129,8 +129,8 @@ export class Commands {
         encodeAckBatchRequest(w, { items: this.some(4, () => this.ackItem()), requestId }),
       );
     if (n < 54 && dice.chance(60)) {
-      return this.write(Verb.STEP, (w, requestId) =>
-        encodeStepRequest(w, {
+      return this.write(Verb.COMMIT, (w, requestId) =>
+        encodeCommitRequest(w, {
           ...this.ackItem(),
           checkpointJson: dice.chance(20) ? this.text() : "",
           agentStatus: dice.chance(10) ? dice.one(["continue", "hold", "done", "x"]) : "",

@@ -7,14 +7,14 @@ import {
 } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
 import {
+  CommitRequestSchema,
+  CommitResponseSchema,
   EnqueueBatchRequestSchema,
   EnqueueBatchResponseSchema,
   EnqueueOutcome,
   type EnqueueRequestSchema,
   FetchRequestSchema,
   FetchResponseSchema,
-  StepRequestSchema,
-  StepResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, parseJobId, Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
@@ -86,7 +86,7 @@ test("the request ID of a tenant's job does not count for an administrator", () 
   expect(refusal?.message).toContain("is sealed");
 });
 
-test("the children of a step take the memory that its checkpoint needs", () => {
+test("the children of a commit take the memory that its checkpoint needs", () => {
   const bench = new Bench();
   const [jobId] = add(bench, [{ queue: "q", agent: { maxIterations: 9 } }]).jobIds;
   send(bench, Verb.FETCH, FetchRequestSchema, { queues: ["q"], workerId: "w", leaseDuration: 60 });
@@ -94,11 +94,11 @@ test("the children of a step take the memory that its checkpoint needs", () => {
   const text = (length: number) => JSON.stringify("x".repeat(length));
   const jobs = Array(20).fill({ queue: "q", tagsJson: text(10_000) });
   const request = { jobId, agentStatus: "continue", checkpointJson: text(1000), jobs };
-  const { bytes } = send(bench, Verb.STEP, StepRequestSchema, request);
-  expect(fromBinary(StepResponseSchema, bytes!).state).toBe("pending");
+  const { bytes } = send(bench, Verb.COMMIT, CommitRequestSchema, request);
+  expect(fromBinary(CommitResponseSchema, bytes!).state).toBe("pending");
 });
 
-test("a dry run, also the one within a step, adds no event", () => {
+test("a dry run, also the one within a commit, adds no event", () => {
   const bench = new Bench();
   const budget = { scope: "queue", target: "q", perJobUsd: 1, onExceed: "alert_only" };
   send(bench, Verb.SET_BUDGET, SetBudgetRequestSchema, budget);
@@ -107,11 +107,11 @@ test("a dry run, also the one within a step, adds no event", () => {
   const { engine } = bench;
   const before = engine.lastEventSeq;
   const request = { jobId, usage: { costUsd: 5 } };
-  const body = toBinary(StepRequestSchema, create(StepRequestSchema, request));
-  const command = { verb: Verb.STEP, flags: 0, namespace: "acme", requestHash: undefined, body };
+  const body = toBinary(CommitRequestSchema, create(CommitRequestSchema, request));
+  const command = { verb: Verb.COMMIT, flags: 0, namespace: "acme", requestHash: undefined, body };
   expect(engine.dryRun(command, bench.nowMs)).toBeUndefined();
   expect(engine.lastEventSeq).toBe(before);
-  send(bench, Verb.STEP, StepRequestSchema, request);
+  send(bench, Verb.COMMIT, CommitRequestSchema, request);
   expect(engine.eventsSince(before, 9).map(({ type }) => type)).toEqual(["budget_exceeded", "completed"]);
 });
 

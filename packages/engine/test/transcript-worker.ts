@@ -4,6 +4,7 @@ import {
   type EnqueueRequestInit,
   encodeAckBatchRequest,
   encodeAckRequest,
+  encodeCommitRequest,
   encodeEnqueueBatchRequest,
   encodeEnqueueRequest,
   encodeFailRequest,
@@ -12,7 +13,6 @@ import {
   encodeHeartbeatRequest,
   encodeLifecycleStreamRequest,
   encodeReleaseRequest,
-  encodeStepRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { commandFlags, Verb } from "@corvo/protocol";
@@ -145,12 +145,12 @@ export function workerLine(
             : `${r.state} iteration=${r.iteration}${r.holdReason === "" ? "" : ` hold="${names.text(r.holdReason)}"`}`;
         },
       );
-    case "step":
+    case "commit":
       return told(
         given(
-          Verb.STEP,
+          Verb.COMMIT,
           (w) =>
-            encodeStepRequest(w, {
+            encodeCommitRequest(w, {
               jobId: id,
               agentStatus: args.get("agent_status"),
               keep: args.has("keep"),
@@ -165,7 +165,7 @@ export function workerLine(
           args.has("rest") ? commandFlags.absentResult : 0,
         ),
         (bytes) => {
-          const r = fromBinary(pb.StepResponseSchema, bytes);
+          const r = fromBinary(pb.CommitResponseSchema, bytes);
           const added = r.jobIds.map((one, i) => `${names.job(one)} ${enqueueOutcomes[r.outcomes[i]]}`);
           return [r.state, r.holdReason && `"${r.holdReason}"`, r.iteration > 0 && `iteration=${r.iteration}`, ...added]
             .filter(Boolean)

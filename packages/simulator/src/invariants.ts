@@ -124,7 +124,7 @@ export class Invariants {
       case "fail":
         this.#failed(command.jobId, command.fence ?? 0, outcome, command.final ?? false);
         break;
-      case "step":
+      case "commit":
         if (outcome.kind !== "stepped") break;
         this.#addedAll(command.jobs, outcome);
         if (command.keep) {

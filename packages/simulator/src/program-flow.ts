@@ -77,9 +77,9 @@ class Flows {
     if (copy.do === "putSchedule")
       copy.job = { ...this.#job(copy.job, true), delayMs: undefined, idempotencyKey: undefined };
     if (copy.do === "enqueueBatch") copy.jobs = copy.jobs.map((job) => this.#job(job, !copy.batch));
-    if (copy.do === "lifecycle" || copy.do === "step") copy.jobs = copy.jobs.map((job) => this.#job(job, true));
+    if (copy.do === "lifecycle" || copy.do === "commit") copy.jobs = copy.jobs.map((job) => this.#job(job, true));
     if ("from" in copy) copy.from = this.#from(copy.from);
-    if (copy.do === "ack" || copy.do === "step") copy.item = { ...copy.item, limits: this.#reports() };
+    if (copy.do === "ack" || copy.do === "commit") copy.item = { ...copy.item, limits: this.#reports() };
     if (copy.do === "ackBatch") copy.items = copy.items.map((item) => ({ ...item, limits: this.#reports() }));
     if (copy.do === "lifecycle") copy.acks = copy.acks.map((item) => ({ ...item, limits: this.#reports() }));
     if (copy.do === "fail" || copy.do === "release") copy.limits = this.#reports();

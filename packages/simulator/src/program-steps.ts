@@ -21,7 +21,7 @@ const weights = {
   enqueueBatch: 1,
   batch: 1,
   lifecycle: 2,
-  step: 2,
+  commit: 2,
   replay: 0,
   budget: 2,
   bulkTask: 1,

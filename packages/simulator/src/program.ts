@@ -83,7 +83,7 @@ const kinds = {
   ackBatch: 4,
   fail: 8,
   release: 4,
-  step: 5,
+  commit: 5,
   heartbeat: 7,
   lifecycle: 6,
   jobVerb: 12,
@@ -179,9 +179,9 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         backtrace: rng.oneIn(2) ? "at line 1\n".repeat(110) : "",
         ...rng.pick([{}, {}, {}, { final: true }, { retryAfterMs: 0 }, { retryAfterMs: 1_500 }]),
       };
-    case "step":
+    case "commit":
       return {
-        do: "step",
+        do: "commit",
         item: randomAck(rng),
         keep: rng.oneIn(3),
         checkpoint: rng.oneIn(3) ? '{"cp":"step"}' : "",

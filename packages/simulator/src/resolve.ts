@@ -122,11 +122,11 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
       const limits = reportsOf(jobId, spec.limits);
       return { verb: "fail", jobId, fence: fenceOf(jobId, spec.fence), error, backtrace, retryAfterMs, final, limits };
     }
-    case "step": {
+    case "commit": {
       const { keep, checkpoint, jobs, keepAbsentResult } = spec;
       const { jobId, fence, ...item } = ackOf(spec.item);
       return {
-        verb: "step",
+        verb: "commit",
         jobId,
         fence,
         result: keep && (item.result?.length ?? 0) < 5 ? "" : item.result,

@@ -109,7 +109,7 @@ export type Spec = { requestId?: string; namespace?: string } & (
       final?: boolean;
       limits?: LimitReport[];
     }
-  | { do: "step"; item: AckSpec; keep: boolean; checkpoint: string; jobs: JobToAdd[]; keepAbsentResult: boolean }
+  | { do: "commit"; item: AckSpec; keep: boolean; checkpoint: string; jobs: JobToAdd[]; keepAbsentResult: boolean }
   | {
       do: "release";
       job: JobSpec;

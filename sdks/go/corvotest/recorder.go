@@ -109,7 +109,7 @@ type recorder struct {
 	checkpoints []json.RawMessage
 	progress    []json.RawMessage
 	usage       corvo.Usage
-	committed   *corvov1.StepRequest
+	committed   *corvov1.CommitRequest
 	working     string // the ID of the job that Work has run last
 	steps       *stepStore
 }
@@ -228,14 +228,14 @@ func (r *recorder) Heartbeat(
 	return connect.NewResponse(answer), nil
 }
 
-// Step implements the service.
-func (r *recorder) Step(
-	_ context.Context, request *connect.Request[corvov1.StepRequest],
-) (*connect.Response[corvov1.StepResponse], error) {
+// Commit implements the service.
+func (r *recorder) Commit(
+	_ context.Context, request *connect.Request[corvov1.CommitRequest],
+) (*connect.Response[corvov1.CommitResponse], error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	step := request.Msg
-	answer := &corvov1.StepResponse{State: "active"}
+	answer := &corvov1.CommitResponse{State: "active"}
 	if !step.Keep {
 		r.committed = step
 		switch step.AgentStatus {

@@ -26,7 +26,7 @@ const exempt = {
     "AckRequest",
     "FailRequest",
     "ReleaseRequest",
-    "StepRequest",
+    "CommitRequest",
     "HeartbeatJobUpdate",
   ].flatMap((name) => [`${name}.worker_id`, `${name}.attempt`]),
   "the server does not store it": ["trace_json", "exit_reason"],

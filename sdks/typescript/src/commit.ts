@@ -1,6 +1,6 @@
 // Commits, which save a checkpoint, report usage and enqueue child jobs in one atomic request.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { EnqueueRequest, StepRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { CommitRequestSchema, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Usage, usageReport } from "./agent.js";
 import type { LeaseOptions } from "./client-options.js";
 import { jsonText } from "./json.js";
@@ -48,7 +48,7 @@ export interface Committed {
 export async function commitRequest(
   id: string,
   commit: CommitOptions & LeaseOptions & LimitReportOptions,
-): Promise<MessageInitShape<typeof StepRequestSchema> & { jobs: EnqueueRequest[] }> {
+): Promise<MessageInitShape<typeof CommitRequestSchema> & { jobs: EnqueueRequest[] }> {
   return {
     jobId: id,
     jobs: await checkedRequests(commit.jobs ?? []),

@@ -127,7 +127,7 @@ const calls: Record<string, (client: CorvoClient, options: Pick<EnqueueOptions, 
   onFailure: (client, options) => client.enqueue("q", 1, { chain: chainOf({ job: "q" }, { job: "q", options }) }),
   "a batch's callback": (client, options) => client.enqueueBatch([{ job: "q", payload: 1 }], { job: "q", options }),
   "batches.create": (client, options) => client.batches.create({ job: "q", options }),
-  step: (client, options) => client.commit("j", { jobs: [{ job: "q", payload: 1, options }] }),
+  commit: (client, options) => client.commit("j", { jobs: [{ job: "q", payload: 1, options }] }),
   "schedules.put": (client, job) => client.schedules.put("n", "@daily", "q", 1, { job }),
   "a declared schedule": (client, options) =>
     new Worker(client, { scheduleSet: "app", signals: false })

@@ -147,7 +147,7 @@ class Recording {
         }
         return { jobs: Object.fromEntries(Object.keys(jobs).map((id) => [id, { status: "ok" }])) };
       },
-      step: ({ jobs, keep, resultJson, checkpointJson, usage, agentStatus }) => {
+      commit: ({ jobs, keep, resultJson, checkpointJson, usage, agentStatus }) => {
         this.note(checkpointJson, usage);
         const outcome = agentStatus === "continue" || agentStatus === "hold" ? agentStatus : "complete";
         if (!keep) this.committed = { outcome, resultJson };

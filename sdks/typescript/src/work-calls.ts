@@ -304,7 +304,7 @@ export class WorkCalls extends Connection {
         },
       );
     }
-    const answer = await this.repeat(commit, (o) => this.rpc.worker.step(request, o));
+    const answer = await this.repeat(commit, (o) => this.rpc.worker.commit(request, o));
     return { state: answer.state as Committed["state"], jobIds: answer.jobIds };
   }
 

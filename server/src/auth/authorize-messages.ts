@@ -1,7 +1,7 @@
 import type { DescField, DescMethod } from "@bufbuild/protobuf";
 import { JobService, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { DeclareSchedulesRequestSchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
-import { LifecycleStreamRequestSchema, StepRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { CommitRequestSchema, LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits as requestLimits } from "@corvo/protocol";
 import {
   type Access,
@@ -119,7 +119,7 @@ const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions
 
 /** A request with one of these fields also needs the permission of another method, because it has that method's effect. */
 const guardedFields = [
-  { field: StepRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
+  { field: CommitRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
   { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
   // Like a revision, this can leave a job with records that contradict each other, such as two different amounts.
   { field: RetryJobRequestSchema.field.keepSteps, needs: JobService.method.approveJob },

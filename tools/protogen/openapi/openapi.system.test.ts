@@ -169,7 +169,7 @@ describe("the document refuses what the server refuses", () => {
     ["EnqueueRequest", { ...job, delay_ms: 1 }, { ...job, delay_ms: 1, scheduled_at: "2026-01-31T00:00:00Z" }],
     ["PutScheduleRequest", { ...schedule, job }, { ...schedule, job: { ...job, delay_ms: 1 } }],
     ["FailRequest", { final: true }, { final: true, retry_after_ms: 1 }],
-    ["StepRequest", { keep: true }, { keep: true, result: 1 }],
+    ["CommitRequest", { keep: true }, { keep: true, result: 1 }],
     ["RejectJobRequest", { revise: true, payload: null }, { payload: null }],
     ["RejectJobRequest", { revise: true, note: "n" }, { revise: true }],
     ["RejectJobRequest", { revise: true, note: "n", from_step: "a" }, { from_step: "a" }],

@@ -200,7 +200,7 @@ export const relations = {
     eachJob(whole),
     whenGiven("batch", eachJob({ batch_id: { enum: ["", null] }, ...neverMerged })),
   ],
-  StepRequest: [
+  CommitRequest: [
     eachJob({ ...whole, ...dependent }),
     when("keep", true, { properties: { result: { type: "null" }, agent_status: { enum: ["", null] } } }),
   ],

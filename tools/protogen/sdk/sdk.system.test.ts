@@ -30,12 +30,11 @@ message SnoozeQueueResponse {
 test("a new method becomes a documented call in every SDK and in the conformance runner", () => {
   const folder = mkdtempSync(join(tmpdir(), "corvo-sdk-generator-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const path of ["proto", "buf.yaml", "buf.gen.sdks.yaml"])
-    cpSync(join(root, path), join(folder, path), { recursive: true });
+  for (const path of ["proto", "buf.yaml"]) cpSync(join(root, path), join(folder, path), { recursive: true });
   for (const path of ["node_modules", "tools"]) symlinkSync(join(root, path), join(folder, path));
   writeFileSync(join(folder, "proto/corvo/v1/snooze.proto"), newService);
   const env = { ...process.env, PATH: `${root}/node_modules/.bin:${process.env.PATH}` };
-  execFileSync("buf", ["generate", "--template", "buf.gen.sdks.yaml"], { cwd: folder, env });
+  execFileSync("buf", ["generate", "--template", "tools/protogen/buf.gen.sdks.yaml"], { cwd: folder, env });
 
   const expected = {
     "sdks/typescript/src/calls.gen.ts": [

@@ -236,7 +236,7 @@ var clientVerbs = map[string]clientVerb{
 		}
 		return object{"jobs": result}, err
 	},
-	"step": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
+	"commit": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
 		var list []newJob
 		if len(a.Jobs) > 0 {
 			if err := json.Unmarshal(a.Jobs, &list); err != nil {

@@ -188,9 +188,9 @@ func init() {
 		}),
 	}
 	workerVerbs["workInHelper"] = (*driver).workInHelper
-	// `step` of a client has an ID, that of a worker a run.
-	byID := clientVerbs["step"]
-	workerVerbs["step"] = func(d *driver, raw json.RawMessage) (any, error) {
+	// `commit` of a client has an ID, that of a worker a run.
+	byID := clientVerbs["commit"]
+	workerVerbs["commit"] = func(d *driver, raw json.RawMessage) (any, error) {
 		var which struct{ Run string }
 		if err := json.Unmarshal(raw, &which); err != nil {
 			return nil, err

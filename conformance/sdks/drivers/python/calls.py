@@ -107,7 +107,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         leases = await client(args).heartbeat(jobs)
         return {"jobs": {name: {"status": "ok" if lease.ok else "cancel"} for name, lease in leases.items()}}
 
-    async def step(args: Args) -> Args:
+    async def commit(args: Args) -> Args:
         words = {**step_words(args), **fenced(args, "agentStatus", "holdReason")}
         return view(await client(args).commit(args["id"], **words))
 
@@ -183,7 +183,7 @@ def verbs(clients: dict[str, corvo.Client]) -> dict[str, Callable[[Args], Awaita
         "fail": fail,
         "release": release,
         "heartbeat": heartbeat,
-        "step": step,
+        "commit": commit,
         "signalJob": signal_job,
         "steps": steps,
         "output": output,

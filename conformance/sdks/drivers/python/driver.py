@@ -54,7 +54,7 @@ async def main() -> None:
     clients: dict[str, corvo.Client] = {}
     verbs = calls.verbs(clients)
     running: set[asyncio.Task[None]] = set()
-    verbs |= workers.verbs(clients, say, verbs["step"], running)
+    verbs |= workers.verbs(clients, say, verbs["commit"], running)
     loop = asyncio.get_running_loop()
     ended = asyncio.Event()
     tasks: set[asyncio.Task[None]] = set()

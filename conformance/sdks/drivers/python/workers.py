@@ -170,7 +170,7 @@ def verbs(
     async def charge(args: Args) -> None:
         runs[args["run"]].job.charge(args["limit"], args["cost"])
 
-    async def step(args: Args) -> Args:
+    async def commit(args: Args) -> Args:
         if "run" not in args:
             return await step_of_client(args)
         return view(await runs[args["run"]].job.commit(**step_words(args)))
@@ -186,5 +186,5 @@ def verbs(
         "progress": progress,
         "usage": report_usage,
         "charge": charge,
-        "step": step,
+        "commit": commit,
     }

@@ -108,7 +108,7 @@ const verbs: Record<string, Verb> = {
   ack: (c, { id, ...options }) => c.ack(id, lease(options)),
   fail: (c, { id, error, ...options }) => c.fail(id, error, lease(options)),
   release: (c, { id, ...options }) => c.release(id, lease(options)),
-  step: (c, { id, jobs, ...options }) => c.commit(id, { ...lease(options), jobs: jobs?.map(newJob) }),
+  commit: (c, { id, jobs, ...options }) => c.commit(id, { ...lease(options), jobs: jobs?.map(newJob) }),
   async heartbeat(c, { jobs }) {
     const said = await c.heartbeat(
       new Map(Object.entries(jobs as Record<string, Args>).map(([id, one]) => [id, lease(one)])),

@@ -126,10 +126,10 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
     progress: (args) => runOf(args).context.progress(args.value),
     charge: (args) => runOf(args).context.charge(args.limit, args.cost),
     usage: async (args) => ({ over: await runOf(args).context.usage(args.usage) }),
-    step: ({ run, ...step }) =>
+    commit: ({ run, ...commit }) =>
       run === undefined
-        ? clientVerbs.step(step)
-        : runOf({ run }).context.commit({ ...step, jobs: step.jobs?.map(newJob) }),
+        ? clientVerbs.commit(commit)
+        : runOf({ run }).context.commit({ ...commit, jobs: commit.jobs?.map(newJob) }),
     block(args) {
       runOf(args);
       setImmediate(() => {

@@ -4484,8 +4484,8 @@ func (x *FailResponse) GetAttemptsRemaining() int32 {
 	return 0
 }
 
-// The parameters of `Step`.
-type StepRequest struct {
+// The parameters of `Commit`.
+type CommitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -4532,20 +4532,20 @@ type StepRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *StepRequest) Reset() {
-	*x = StepRequest{}
+func (x *CommitRequest) Reset() {
+	*x = CommitRequest{}
 	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *StepRequest) String() string {
+func (x *CommitRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*StepRequest) ProtoMessage() {}
+func (*CommitRequest) ProtoMessage() {}
 
-func (x *StepRequest) ProtoReflect() protoreflect.Message {
+func (x *CommitRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4557,118 +4557,118 @@ func (x *StepRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use StepRequest.ProtoReflect.Descriptor instead.
-func (*StepRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use CommitRequest.ProtoReflect.Descriptor instead.
+func (*CommitRequest) Descriptor() ([]byte, []int) {
 	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
-func (x *StepRequest) GetJobId() string {
+func (x *CommitRequest) GetJobId() string {
 	if x != nil {
 		return x.JobId
 	}
 	return ""
 }
 
-func (x *StepRequest) GetAgentStatus() string {
+func (x *CommitRequest) GetAgentStatus() string {
 	if x != nil {
 		return x.AgentStatus
 	}
 	return ""
 }
 
-func (x *StepRequest) GetKeep() bool {
+func (x *CommitRequest) GetKeep() bool {
 	if x != nil {
 		return x.Keep
 	}
 	return false
 }
 
-func (x *StepRequest) GetResultJson() string {
+func (x *CommitRequest) GetResultJson() string {
 	if x != nil {
 		return x.ResultJson
 	}
 	return ""
 }
 
-func (x *StepRequest) GetCheckpointJson() string {
+func (x *CommitRequest) GetCheckpointJson() string {
 	if x != nil {
 		return x.CheckpointJson
 	}
 	return ""
 }
 
-func (x *StepRequest) GetUsage() *UsageReport {
+func (x *CommitRequest) GetUsage() *UsageReport {
 	if x != nil {
 		return x.Usage
 	}
 	return nil
 }
 
-func (x *StepRequest) GetHoldReason() string {
+func (x *CommitRequest) GetHoldReason() string {
 	if x != nil {
 		return x.HoldReason
 	}
 	return ""
 }
 
-func (x *StepRequest) GetStepStatus() string {
+func (x *CommitRequest) GetStepStatus() string {
 	if x != nil {
 		return x.StepStatus
 	}
 	return ""
 }
 
-func (x *StepRequest) GetJobs() []*EnqueueRequest {
+func (x *CommitRequest) GetJobs() []*EnqueueRequest {
 	if x != nil {
 		return x.Jobs
 	}
 	return nil
 }
 
-func (x *StepRequest) GetFence() uint64 {
+func (x *CommitRequest) GetFence() uint64 {
 	if x != nil {
 		return x.Fence
 	}
 	return 0
 }
 
-func (x *StepRequest) GetWorkerId() string {
+func (x *CommitRequest) GetWorkerId() string {
 	if x != nil {
 		return x.WorkerId
 	}
 	return ""
 }
 
-func (x *StepRequest) GetAttempt() uint32 {
+func (x *CommitRequest) GetAttempt() uint32 {
 	if x != nil {
 		return x.Attempt
 	}
 	return 0
 }
 
-func (x *StepRequest) GetRequestId() string {
+func (x *CommitRequest) GetRequestId() string {
 	if x != nil {
 		return x.RequestId
 	}
 	return ""
 }
 
-func (x *StepRequest) GetValidateOnly() bool {
+func (x *CommitRequest) GetValidateOnly() bool {
 	if x != nil {
 		return x.ValidateOnly
 	}
 	return false
 }
 
-func (x *StepRequest) GetLimits() []*LimitReport {
+func (x *CommitRequest) GetLimits() []*LimitReport {
 	if x != nil {
 		return x.Limits
 	}
 	return nil
 }
 
-// The result of `Step`.
-type StepResponse struct {
+// The result of `Commit`.
+type CommitResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state. It is `completed` by default, `pending` if an agent job continues, or `held` if the job needs
 	// approval. With `keep`, it is `active`, or `cancelled` if the job exceeded its budget.
@@ -4689,20 +4689,20 @@ type StepResponse struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *StepResponse) Reset() {
-	*x = StepResponse{}
+func (x *CommitResponse) Reset() {
+	*x = CommitResponse{}
 	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *StepResponse) String() string {
+func (x *CommitResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*StepResponse) ProtoMessage() {}
+func (*CommitResponse) ProtoMessage() {}
 
-func (x *StepResponse) ProtoReflect() protoreflect.Message {
+func (x *CommitResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4714,47 +4714,47 @@ func (x *StepResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use StepResponse.ProtoReflect.Descriptor instead.
-func (*StepResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use CommitResponse.ProtoReflect.Descriptor instead.
+func (*CommitResponse) Descriptor() ([]byte, []int) {
 	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
-func (x *StepResponse) GetState() string {
+func (x *CommitResponse) GetState() string {
 	if x != nil {
 		return x.State
 	}
 	return ""
 }
 
-func (x *StepResponse) GetJobIds() []string {
+func (x *CommitResponse) GetJobIds() []string {
 	if x != nil {
 		return x.JobIds
 	}
 	return nil
 }
 
-func (x *StepResponse) GetHoldReason() string {
+func (x *CommitResponse) GetHoldReason() string {
 	if x != nil {
 		return x.HoldReason
 	}
 	return ""
 }
 
-func (x *StepResponse) GetIteration() int32 {
+func (x *CommitResponse) GetIteration() int32 {
 	if x != nil {
 		return x.Iteration
 	}
 	return 0
 }
 
-func (x *StepResponse) GetOutcomes() []EnqueueOutcome {
+func (x *CommitResponse) GetOutcomes() []EnqueueOutcome {
 	if x != nil {
 		return x.Outcomes
 	}
 	return nil
 }
 
-func (x *StepResponse) GetLogIndex() uint64 {
+func (x *CommitResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
 	}
@@ -6424,8 +6424,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\fFailResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12B\n" +
 	"\x0fnext_attempt_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\rnextAttemptAt\x125\n" +
-	"\x12attempts_remaining\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x11attemptsRemaining:\x06\x9a\xb5\x18\x02\b\x01\"\x80\x05\n" +
-	"\vStepRequest\x12\x1f\n" +
+	"\x12attempts_remaining\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x11attemptsRemaining:\x06\x9a\xb5\x18\x02\b\x01\"\x82\x05\n" +
+	"\rCommitRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x12C\n" +
 	"\fagent_status\x18\x02 \x01(\tB \x8a\xb5\x18\x1c\x8a\x01\x04done\x8a\x01\bcontinue\x8a\x01\x04hold\xd8\x01\x01R\vagentStatus\x12\x12\n" +
 	"\x04keep\x18\x03 \x01(\bR\x04keep\x12,\n" +
@@ -6444,8 +6444,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01\"\xf8\x01\n" +
-	"\fStepResponse\x12\x1c\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01\"\xfa\x01\n" +
+	"\x0eCommitResponse\x12\x1c\n" +
 	"\x05state\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1f\n" +
 	"\ajob_ids\x18\x02 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06jobIds\x12\x1f\n" +
 	"\vhold_reason\x18\x03 \x01(\tR\n" +
@@ -6570,7 +6570,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x13ACK_OUTCOME_REFUSED\x10\x05\x12\x19\n" +
 	"\x15ACK_OUTCOME_CONTINUED\x10\x06\x12\x14\n" +
 	"\x10ACK_OUTCOME_HELD\x10\a\x12\x1f\n" +
-	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xc6\x10\n" +
+	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xd2\x10\n" +
 	"\rWorkerService\x12\xae\x01\n" +
 	"\aEnqueue\x12\x18.corvo.v1.EnqueueRequest\x1a\x19.corvo.v1.EnqueueResponse\"n\x92\xb5\x180\b\xc9\x01\x12\x16unique_existing,merged\x18\xc8\x012\x10VALIDATION_ERROR\xa2\xb5\x18\x14\n" +
 	"\aenqueue\x12\x05write\x18\x05 \x02\xaa\xb5\x18\x04\b\x01\x18\x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/enqueue\x12\xae\x01\n" +
@@ -6589,10 +6589,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x03ack\x12\x05write\x18\x05 \x03*\x05items\xaa\xb5\x18\x02\b\x06\x82\xd3\xe4\x93\x02\x16:\x01*\"\x11/api/v1/ack/batch\x12\x86\x01\n" +
 	"\x04Fail\x12\x15.corvo.v1.FailRequest\x1a\x16.corvo.v1.FailResponse\"O\x92\xb5\x18\x0e2\n" +
 	"FAIL_ERRORP\x01\xa2\xb5\x18\x11\n" +
-	"\x04fail\x12\x05write\x18\x05 \x03\xaa\xb5\x18\x04\b\a \x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/fail/{job_id}\x12\x8e\x01\n" +
-	"\x04Step\x12\x15.corvo.v1.StepRequest\x1a\x16.corvo.v1.StepResponse\"W\x92\xb5\x18\x0e2\n" +
-	"STEP_ERROR@\x01\xa2\xb5\x18\x16\n" +
-	"\x04jobs\x12\x04step\x18\x05 \x03*\x04jobs\xaa\xb5\x18\x02\b(\x82\xd3\xe4\x93\x02\x1f:\x01*\"\x1a/api/v1/jobs/{job_id}/step\x12\x96\x01\n" +
+	"\x04fail\x12\x05write\x18\x05 \x03\xaa\xb5\x18\x04\b\a \x01\x82\xd3\xe4\x93\x02\x1a:\x01*\"\x15/api/v1/fail/{job_id}\x12\x9a\x01\n" +
+	"\x06Commit\x12\x17.corvo.v1.CommitRequest\x1a\x18.corvo.v1.CommitResponse\"]\x92\xb5\x18\x102\fCOMMIT_ERROR@\x01\xa2\xb5\x18\x18\n" +
+	"\x04jobs\x12\x06commit\x18\x05 \x03*\x04jobs\xaa\xb5\x18\x02\b(\x82\xd3\xe4\x93\x02!:\x01*\"\x1c/api/v1/jobs/{job_id}/commit\x12\x96\x01\n" +
 	"\aRelease\x12\x18.corvo.v1.ReleaseRequest\x1a\x19.corvo.v1.ReleaseResponse\"V\x92\xb5\x18\x112\rRELEASE_ERROR@\x01\xa2\xb5\x18\x14\n" +
 	"\arelease\x12\x05write\x18\x05 \x03\xaa\xb5\x18\x02\b)\x82\xd3\xe4\x93\x02\x1d:\x01*\"\x18/api/v1/release/{job_id}\x12\x98\x01\n" +
 	"\tHeartbeat\x12\x1a.corvo.v1.HeartbeatRequest\x1a\x1b.corvo.v1.HeartbeatResponse\"R\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x16\n" +
@@ -6655,8 +6654,8 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*FrameError)(nil),              // 33: corvo.v1.FrameError
 	(*FailRequest)(nil),             // 34: corvo.v1.FailRequest
 	(*FailResponse)(nil),            // 35: corvo.v1.FailResponse
-	(*StepRequest)(nil),             // 36: corvo.v1.StepRequest
-	(*StepResponse)(nil),            // 37: corvo.v1.StepResponse
+	(*CommitRequest)(nil),           // 36: corvo.v1.CommitRequest
+	(*CommitResponse)(nil),          // 37: corvo.v1.CommitResponse
 	(*ReleaseRequest)(nil),          // 38: corvo.v1.ReleaseRequest
 	(*ReleaseResponse)(nil),         // 39: corvo.v1.ReleaseResponse
 	(*HeartbeatJobUpdate)(nil),      // 40: corvo.v1.HeartbeatJobUpdate
@@ -6731,10 +6730,10 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	33, // 50: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
 	56, // 51: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
 	55, // 52: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	21, // 53: corvo.v1.StepRequest.usage:type_name -> corvo.v1.UsageReport
-	7,  // 54: corvo.v1.StepRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	56, // 55: corvo.v1.StepRequest.limits:type_name -> corvo.v1.LimitReport
-	0,  // 56: corvo.v1.StepResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	21, // 53: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
+	7,  // 54: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	56, // 55: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
+	0,  // 56: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
 	56, // 57: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
 	21, // 58: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
 	52, // 59: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
@@ -6753,7 +6752,7 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	22, // 72: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
 	26, // 73: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
 	34, // 74: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	36, // 75: corvo.v1.WorkerService.Step:input_type -> corvo.v1.StepRequest
+	36, // 75: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
 	38, // 76: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
 	42, // 77: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
 	28, // 78: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
@@ -6767,7 +6766,7 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	24, // 86: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
 	27, // 87: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
 	35, // 88: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	37, // 89: corvo.v1.WorkerService.Step:output_type -> corvo.v1.StepResponse
+	37, // 89: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
 	39, // 90: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
 	44, // 91: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
 	32, // 92: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse

@@ -42,6 +42,8 @@ class SubscriptionService(Protocol):
     Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
     subscription belongs to a namespace, survives restarts, and expires unless you renew it.
 
+    Subscriptions are experimental: this service may change or be removed in any release.
+
     When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -52,6 +54,8 @@ class SubscriptionService(Protocol):
         """
         Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
         subscriptions of all namespaces.
+
+        This method is experimental, and may change or be removed in any release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -59,6 +63,8 @@ class SubscriptionService(Protocol):
         """
         Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
         `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+
+        This method is experimental, and may change or be removed in any release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -66,6 +72,8 @@ class SubscriptionService(Protocol):
         """
         Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
         return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+
+        This method is experimental, and may change or be removed in any release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -73,6 +81,8 @@ class SubscriptionService(Protocol):
         """
         Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
         fails with `NOT_FOUND` if the subscription does not exist.
+
+        This method is experimental, and may change or be removed in any release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -152,6 +162,8 @@ class SubscriptionServiceClient(ConnectClient):
     Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
     subscription belongs to a namespace, survives restarts, and expires unless you renew it.
 
+    Subscriptions are experimental: this service may change or be removed in any release.
+
     When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -193,6 +205,8 @@ class SubscriptionServiceClient(ConnectClient):
         """
         Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
         subscriptions of all namespaces.
+
+        This method is experimental, and may change or be removed in any release.
         """
         return await self.execute_unary(
             request=request,
@@ -218,6 +232,8 @@ class SubscriptionServiceClient(ConnectClient):
         """
         Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
         `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+
+        This method is experimental, and may change or be removed in any release.
         """
         return await self.execute_unary(
             request=request,
@@ -242,6 +258,8 @@ class SubscriptionServiceClient(ConnectClient):
         """
         Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
         return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+
+        This method is experimental, and may change or be removed in any release.
         """
         return await self.execute_unary(
             request=request,
@@ -266,6 +284,8 @@ class SubscriptionServiceClient(ConnectClient):
         """
         Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
         fails with `NOT_FOUND` if the subscription does not exist.
+
+        This method is experimental, and may change or be removed in any release.
         """
         return await self.execute_unary(
             request=request,
@@ -286,6 +306,8 @@ class SubscriptionServiceSync(Protocol):
     Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
     subscription belongs to a namespace, survives restarts, and expires unless you renew it.
 
+    Subscriptions are experimental: this service may change or be removed in any release.
+
     When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -296,6 +318,8 @@ class SubscriptionServiceSync(Protocol):
         """
         Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
         subscriptions of all namespaces.
+
+        This method is experimental, and may change or be removed in any release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -303,6 +327,8 @@ class SubscriptionServiceSync(Protocol):
         """
         Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
         `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+
+        This method is experimental, and may change or be removed in any release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -310,6 +336,8 @@ class SubscriptionServiceSync(Protocol):
         """
         Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
         return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+
+        This method is experimental, and may change or be removed in any release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -317,6 +345,8 @@ class SubscriptionServiceSync(Protocol):
         """
         Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
         fails with `NOT_FOUND` if the subscription does not exist.
+
+        This method is experimental, and may change or be removed in any release.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -394,6 +424,8 @@ class SubscriptionServiceClientSync(ConnectClientSync):
     Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
     subscription belongs to a namespace, survives restarts, and expires unless you renew it.
 
+    Subscriptions are experimental: this service may change or be removed in any release.
+
     When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -435,6 +467,8 @@ class SubscriptionServiceClientSync(ConnectClientSync):
         """
         Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
         subscriptions of all namespaces.
+
+        This method is experimental, and may change or be removed in any release.
         """
         return self.execute_unary(
             request=request,
@@ -460,6 +494,8 @@ class SubscriptionServiceClientSync(ConnectClientSync):
         """
         Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
         `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+
+        This method is experimental, and may change or be removed in any release.
         """
         return self.execute_unary(
             request=request,
@@ -484,6 +520,8 @@ class SubscriptionServiceClientSync(ConnectClientSync):
         """
         Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
         return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+
+        This method is experimental, and may change or be removed in any release.
         """
         return self.execute_unary(
             request=request,
@@ -508,6 +546,8 @@ class SubscriptionServiceClientSync(ConnectClientSync):
         """
         Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
         fails with `NOT_FOUND` if the subscription does not exist.
+
+        This method is experimental, and may change or be removed in any release.
         """
         return self.execute_unary(
             request=request,

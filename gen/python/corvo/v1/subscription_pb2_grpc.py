@@ -29,6 +29,8 @@ class SubscriptionServiceStub:
     """Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
     subscription belongs to a namespace, survives restarts, and expires unless you renew it.
 
+    Subscriptions are experimental: this service may change or be removed in any release.
+
     When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -68,6 +70,8 @@ class SubscriptionServiceServicer:
     """Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
     subscription belongs to a namespace, survives restarts, and expires unless you renew it.
 
+    Subscriptions are experimental: this service may change or be removed in any release.
+
     When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -78,6 +82,8 @@ class SubscriptionServiceServicer:
     def ListSubscriptions(self, request, context):
         """Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
         subscriptions of all namespaces.
+
+        This method is experimental, and may change or be removed in any release.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -86,6 +92,8 @@ class SubscriptionServiceServicer:
     def CreateSubscription(self, request, context):
         """Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
         `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+
+        This method is experimental, and may change or be removed in any release.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -94,6 +102,8 @@ class SubscriptionServiceServicer:
     def RenewSubscription(self, request, context):
         """Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
         return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+
+        This method is experimental, and may change or be removed in any release.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -102,6 +112,8 @@ class SubscriptionServiceServicer:
     def DeleteSubscription(self, request, context):
         """Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
         fails with `NOT_FOUND` if the subscription does not exist.
+
+        This method is experimental, and may change or be removed in any release.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -141,6 +153,8 @@ def add_SubscriptionServiceServicer_to_server(servicer, server):
 class SubscriptionService:
     """Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
     subscription belongs to a namespace, survives restarts, and expires unless you renew it.
+
+    Subscriptions are experimental: this service may change or be removed in any release.
 
     When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the

@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .worker_pb2 import AckBatchRequest, AckBatchResponse, AckRequest, AckResponse, EnqueueBatchRequest, EnqueueBatchResponse, EnqueueRequest, EnqueueResponse, EnqueueWebhookRequest, EnqueueWebhookResponse, FailRequest, FailResponse, FetchBatchRequest, FetchBatchResponse, FetchRequest, FetchResponse, GetServerInfoRequest, GetServerInfoResponse, HeartbeatRequest, HeartbeatResponse, LifecycleStreamRequest, LifecycleStreamResponse, ReleaseRequest, ReleaseResponse, StepRequest, StepResponse, SubscribeEvent, SubscribeRequest
+from .worker_pb2 import AckBatchRequest, AckBatchResponse, AckRequest, AckResponse, CommitRequest, CommitResponse, EnqueueBatchRequest, EnqueueBatchResponse, EnqueueRequest, EnqueueResponse, EnqueueWebhookRequest, EnqueueWebhookResponse, FailRequest, FailResponse, FetchBatchRequest, FetchBatchResponse, FetchRequest, FetchResponse, GetServerInfoRequest, GetServerInfoResponse, HeartbeatRequest, HeartbeatResponse, LifecycleStreamRequest, LifecycleStreamResponse, ReleaseRequest, ReleaseResponse, SubscribeEvent, SubscribeRequest
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, AsyncIterator, Iterable, Iterator, Mapping
@@ -102,7 +102,7 @@ class WorkerService(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
-    async def step(self, request: StepRequest, ctx: RequestContext[StepRequest, StepResponse], /) -> StepResponse:
+    async def commit(self, request: CommitRequest, ctx: RequestContext[CommitRequest, CommitResponse], /) -> CommitResponse:
         """
         Saves a job's progress and enqueues follow-up jobs in one atomic operation. The request stores the result or
         checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
@@ -251,16 +251,16 @@ class WorkerServiceASGIApplication(ConnectASGIApplication[WorkerService]):
                     ),
                     function=svc.fail,
                 ),
-                "/corvo.v1.WorkerService/Step": Endpoint.unary(
+                "/corvo.v1.WorkerService/Commit": Endpoint.unary(
                     method=MethodInfo(
-                        name="Step",
+                        name="Commit",
                         service_name="corvo.v1.WorkerService",
-                        input=StepRequest,
-                        output=StepResponse,
+                        input=CommitRequest,
+                        output=CommitResponse,
                         idempotency_level=IdempotencyLevel.UNKNOWN,
                         stream_type=StreamType.UNARY,
                     ),
-                    function=svc.step,
+                    function=svc.commit,
                 ),
                 "/corvo.v1.WorkerService/Release": Endpoint.unary(
                     method=MethodInfo(
@@ -555,13 +555,13 @@ class WorkerServiceClient(ConnectClient):
             headers=headers,
             timeout_ms=timeout_ms,
         )
-    async def step(
+    async def commit(
         self,
-        request: StepRequest,
+        request: CommitRequest,
         *,
         headers: Headers | Mapping[str, str] | None = None, 
         timeout_ms: int | None = None,
-    ) -> StepResponse:
+    ) -> CommitResponse:
         """
         Saves a job's progress and enqueues follow-up jobs in one atomic operation. The request stores the result or
         checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
@@ -571,10 +571,10 @@ class WorkerServiceClient(ConnectClient):
         return await self.execute_unary(
             request=request,
             method=MethodInfo(
-                name="Step",
+                name="Commit",
                 service_name="corvo.v1.WorkerService",
-                input=StepRequest,
-                output=StepResponse,
+                input=CommitRequest,
+                output=CommitResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),
@@ -772,7 +772,7 @@ class WorkerServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
-    def step(self, request: StepRequest, ctx: RequestContext[StepRequest, StepResponse], /) -> StepResponse:
+    def commit(self, request: CommitRequest, ctx: RequestContext[CommitRequest, CommitResponse], /) -> CommitResponse:
         """
         Saves a job's progress and enqueues follow-up jobs in one atomic operation. The request stores the result or
         checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
@@ -919,16 +919,16 @@ class WorkerServiceWSGIApplication(ConnectWSGIApplication):
                     ),
                     function=service.fail,
                 ),
-                "/corvo.v1.WorkerService/Step": EndpointSync.unary(
+                "/corvo.v1.WorkerService/Commit": EndpointSync.unary(
                     method=MethodInfo(
-                        name="Step",
+                        name="Commit",
                         service_name="corvo.v1.WorkerService",
-                        input=StepRequest,
-                        output=StepResponse,
+                        input=CommitRequest,
+                        output=CommitResponse,
                         idempotency_level=IdempotencyLevel.UNKNOWN,
                         stream_type=StreamType.UNARY,
                     ),
-                    function=service.step,
+                    function=service.commit,
                 ),
                 "/corvo.v1.WorkerService/Release": EndpointSync.unary(
                     method=MethodInfo(
@@ -1223,13 +1223,13 @@ class WorkerServiceClientSync(ConnectClientSync):
             headers=headers,
             timeout_ms=timeout_ms,
         )
-    def step(
+    def commit(
         self,
-        request: StepRequest,
+        request: CommitRequest,
         *,
         headers: Headers | Mapping[str, str] | None = None, 
         timeout_ms: int | None = None,
-    ) -> StepResponse:
+    ) -> CommitResponse:
         """
         Saves a job's progress and enqueues follow-up jobs in one atomic operation. The request stores the result or
         checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
@@ -1239,10 +1239,10 @@ class WorkerServiceClientSync(ConnectClientSync):
         return self.execute_unary(
             request=request,
             method=MethodInfo(
-                name="Step",
+                name="Commit",
                 service_name="corvo.v1.WorkerService",
-                input=StepRequest,
-                output=StepResponse,
+                input=CommitRequest,
+                output=CommitResponse,
                 idempotency_level=IdempotencyLevel.UNKNOWN,
                 stream_type=StreamType.UNARY,
             ),

@@ -819,7 +819,7 @@ class FailResponse(_message.Message):
     attempts_remaining: int
     def __init__(self, status: _Optional[str] = ..., next_attempt_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempts_remaining: _Optional[int] = ...) -> None: ...
 
-class StepRequest(_message.Message):
+class CommitRequest(_message.Message):
     __slots__ = ()
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     AGENT_STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -853,7 +853,7 @@ class StepRequest(_message.Message):
     limits: _containers.RepeatedCompositeFieldContainer[_flow_pb2.LimitReport]
     def __init__(self, job_id: _Optional[str] = ..., agent_status: _Optional[str] = ..., keep: _Optional[bool] = ..., result_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., usage: _Optional[_Union[UsageReport, _Mapping]] = ..., hold_reason: _Optional[str] = ..., step_status: _Optional[str] = ..., jobs: _Optional[_Iterable[_Union[EnqueueRequest, _Mapping]]] = ..., fence: _Optional[int] = ..., worker_id: _Optional[str] = ..., attempt: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ..., limits: _Optional[_Iterable[_Union[_flow_pb2.LimitReport, _Mapping]]] = ...) -> None: ...
 
-class StepResponse(_message.Message):
+class CommitResponse(_message.Message):
     __slots__ = ()
     STATE_FIELD_NUMBER: _ClassVar[int]
     JOB_IDS_FIELD_NUMBER: _ClassVar[int]

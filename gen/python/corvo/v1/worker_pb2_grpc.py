@@ -79,10 +79,10 @@ class WorkerServiceStub:
                 request_serializer=corvo_dot_v1_dot_worker__pb2.FailRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_worker__pb2.FailResponse.FromString,
                 _registered_method=True)
-        self.Step = channel.unary_unary(
-                '/corvo.v1.WorkerService/Step',
-                request_serializer=corvo_dot_v1_dot_worker__pb2.StepRequest.SerializeToString,
-                response_deserializer=corvo_dot_v1_dot_worker__pb2.StepResponse.FromString,
+        self.Commit = channel.unary_unary(
+                '/corvo.v1.WorkerService/Commit',
+                request_serializer=corvo_dot_v1_dot_worker__pb2.CommitRequest.SerializeToString,
+                response_deserializer=corvo_dot_v1_dot_worker__pb2.CommitResponse.FromString,
                 _registered_method=True)
         self.Release = channel.unary_unary(
                 '/corvo.v1.WorkerService/Release',
@@ -184,7 +184,7 @@ class WorkerServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def Step(self, request, context):
+    def Commit(self, request, context):
         """Saves a job's progress and enqueues follow-up jobs in one atomic operation. The request stores the result or
         checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
         lets the worker keep it. Nothing changes if the job is not active, if the fencing token is out of date, or if any
@@ -280,10 +280,10 @@ def add_WorkerServiceServicer_to_server(servicer, server):
                     request_deserializer=corvo_dot_v1_dot_worker__pb2.FailRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_worker__pb2.FailResponse.SerializeToString,
             ),
-            'Step': grpc.unary_unary_rpc_method_handler(
-                    servicer.Step,
-                    request_deserializer=corvo_dot_v1_dot_worker__pb2.StepRequest.FromString,
-                    response_serializer=corvo_dot_v1_dot_worker__pb2.StepResponse.SerializeToString,
+            'Commit': grpc.unary_unary_rpc_method_handler(
+                    servicer.Commit,
+                    request_deserializer=corvo_dot_v1_dot_worker__pb2.CommitRequest.FromString,
+                    response_serializer=corvo_dot_v1_dot_worker__pb2.CommitResponse.SerializeToString,
             ),
             'Release': grpc.unary_unary_rpc_method_handler(
                     servicer.Release,
@@ -543,7 +543,7 @@ class WorkerService:
             _registered_method=True)
 
     @staticmethod
-    def Step(request,
+    def Commit(request,
             target,
             options=(),
             channel_credentials=None,
@@ -556,9 +556,9 @@ class WorkerService:
         return grpc.experimental.unary_unary(
             request,
             target,
-            '/corvo.v1.WorkerService/Step',
-            corvo_dot_v1_dot_worker__pb2.StepRequest.SerializeToString,
-            corvo_dot_v1_dot_worker__pb2.StepResponse.FromString,
+            '/corvo.v1.WorkerService/Commit',
+            corvo_dot_v1_dot_worker__pb2.CommitRequest.SerializeToString,
+            corvo_dot_v1_dot_worker__pb2.CommitResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -1,7 +1,7 @@
 import type { DescMessage } from "@bufbuild/protobuf";
 import type { Rules } from "./field-rules.js";
-import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepRequestRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
-import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, StepRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
+import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
+import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepCallReader, StepOutcomeReader, StepUpdateReader, StepWaitReader, StepWriteReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 import { FlowSchema, LimitReportSchema, LimitUseSchema, SequenceSchema } from "./v1/flow_pb.js";
@@ -156,21 +156,21 @@ export function checkFailRequest<O, V>(r: FailRequestReader, c: FieldChecker<O, 
   return undefined;
 }
 
-export function checkStepRequest<O, V>(r: StepRequestReader, c: FieldChecker<O, V>, o: O): V | undefined {
+export function checkCommitRequest<O, V>(r: CommitRequestReader, c: FieldChecker<O, V>, o: O): V | undefined {
   if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
-  if ((v = c.text(buf, r.jobIdStart, r.jobIdEnd, "job_id", StepRequestRules.jobId, o)) !== undefined) return v;
-  if (r.agentStatusEnd > r.agentStatusStart && (v = c.text(buf, r.agentStatusStart, r.agentStatusEnd, "agent_status", StepRequestRules.agentStatus, o)) !== undefined) return v;
-  if (r.resultJsonEnd > r.resultJsonStart && (v = c.text(buf, r.resultJsonStart, r.resultJsonEnd, "result_json", StepRequestRules.resultJson, o)) !== undefined) return v;
-  if (r.checkpointJsonEnd > r.checkpointJsonStart && (v = c.text(buf, r.checkpointJsonStart, r.checkpointJsonEnd, "checkpoint_json", StepRequestRules.checkpointJson, o)) !== undefined) return v;
+  if ((v = c.text(buf, r.jobIdStart, r.jobIdEnd, "job_id", CommitRequestRules.jobId, o)) !== undefined) return v;
+  if (r.agentStatusEnd > r.agentStatusStart && (v = c.text(buf, r.agentStatusStart, r.agentStatusEnd, "agent_status", CommitRequestRules.agentStatus, o)) !== undefined) return v;
+  if (r.resultJsonEnd > r.resultJsonStart && (v = c.text(buf, r.resultJsonStart, r.resultJsonEnd, "result_json", CommitRequestRules.resultJson, o)) !== undefined) return v;
+  if (r.checkpointJsonEnd > r.checkpointJsonStart && (v = c.text(buf, r.checkpointJsonStart, r.checkpointJsonEnd, "checkpoint_json", CommitRequestRules.checkpointJson, o)) !== undefined) return v;
   if (r.hasUsage && (v = checkUsageReport(sharedUsageReport.read(buf, r.usageStart, r.usageEnd), c, o)) !== undefined) return c.within("usage", v);
   if (r.holdReasonEnd > r.holdReasonStart && (v = c.text(buf, r.holdReasonStart, r.holdReasonEnd, "hold_reason", noRules, o)) !== undefined) return v;
   if (r.stepStatusEnd > r.stepStatusStart && (v = c.text(buf, r.stepStatusStart, r.stepStatusEnd, "step_status", noRules, o)) !== undefined) return v;
-  if (r.jobsCount > 0 && (v = c.list(r.jobsCount, 0, "jobs", StepRequestRules.jobs)) !== undefined) return v;
-  if (r.workerIdEnd > r.workerIdStart && (v = c.text(buf, r.workerIdStart, r.workerIdEnd, "worker_id", StepRequestRules.workerId, o)) !== undefined) return v;
-  if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", StepRequestRules.requestId, o)) !== undefined) return v;
-  if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", StepRequestRules.limits)) !== undefined) return v;
+  if (r.jobsCount > 0 && (v = c.list(r.jobsCount, 0, "jobs", CommitRequestRules.jobs)) !== undefined) return v;
+  if (r.workerIdEnd > r.workerIdStart && (v = c.text(buf, r.workerIdStart, r.workerIdEnd, "worker_id", CommitRequestRules.workerId, o)) !== undefined) return v;
+  if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", CommitRequestRules.requestId, o)) !== undefined) return v;
+  if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", CommitRequestRules.limits)) !== undefined) return v;
   return undefined;
 }
 

@@ -95,7 +95,7 @@ export const FailRequestRules = /*@__PURE__*/ (() => ({
   limits: { ...noRules, maxItems: 4 },
 }))();
 
-export const StepRequestRules = /*@__PURE__*/ (() => ({
+export const CommitRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true, names: 3 },
   agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
   resultJson: { ...noRules, maxBytes: 262144, jsonText: true },

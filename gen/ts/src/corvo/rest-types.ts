@@ -10,7 +10,7 @@ export interface Responses {
   ack: AckResponse;
   ackBatch: AckBatchResponse;
   fail: FailResponse;
-  step: StepResponse;
+  commit: CommitResponse;
   release: ReleaseResponse;
   heartbeat: HeartbeatResponse;
   getServerInfo: GetServerInfoResponse;
@@ -236,7 +236,7 @@ export interface FailResponse {
   attempts_remaining: number;
 }
 
-export interface StepResponse {
+export interface CommitResponse {
   state: string;
   job_ids: string[];
   hold_reason?: string;

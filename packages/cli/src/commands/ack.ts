@@ -1,4 +1,4 @@
-// The commands that report on a fetched job by hand: `ack`, `fail`, `release` and `step`.
+// The commands that report on a fetched job by hand: `ack`, `fail`, `release` and `commit`.
 
 import { usageFailure } from "../core/failure.js";
 import { readText } from "../input/json-input.js";
@@ -103,13 +103,13 @@ export const release = rpcCommand("release", {
   success: (_, { request }) => `Job ${request.job_id} ${request.cancel ? "cancelled" : "released"}`,
 });
 
-export const step = rpcCommand("step", {
-  command: "step <job>",
-  summary: "complete a fetched job and enqueue follow-up jobs in one atomic step",
+export const commit = rpcCommand("commit", {
+  command: "commit <job>",
+  summary: "complete a fetched job and enqueue follow-up jobs atomically",
   examples: [
-    `corvo step job_18a3f7c2e41b9a000000000c41 --fence 7 --result '{"ok": true}' --job '{"queue": "emails.send", "payload": {"n": 1}}'`,
-    `corvo step job_18a3f7c2e41b9a000000000c41 --keep --checkpoint '{"page": 3}' --usage '{"model": "m", "cost_usd": 0.02}'`,
-    "corvo step job_18a3f7c2e41b9a000000000c41 --request-id once -o json",
+    `corvo commit job_18a3f7c2e41b9a000000000c41 --fence 7 --result '{"ok": true}' --job '{"queue": "emails.send", "payload": {"n": 1}}'`,
+    `corvo commit job_18a3f7c2e41b9a000000000c41 --keep --checkpoint '{"page": 3}' --usage '{"model": "m", "cost_usd": 0.02}'`,
+    "corvo commit job_18a3f7c2e41b9a000000000c41 --request-id once -o json",
   ],
   notes: [
     "New jobs become children of the fetched job unless they set parent_id. If any new job is rejected, nothing changes.",

@@ -4,7 +4,7 @@
 // that matches its resource.
 
 import { type AnyCommand, type CommandSpec, isGroup, leaves } from "../core/command.js";
-import { ack, fail, release, step } from "./ack.js";
+import { ack, commit, fail, release } from "./ack.js";
 import { held, iterations, replay } from "./agents.js";
 import { approvalPolicyGroup } from "./approval-policies.js";
 import { auditLog } from "./audit.js";
@@ -75,7 +75,7 @@ const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
     ...[batchGroup, chainGroup, dependencies, children, search, listJobs, bulk, errors, errorGroup],
     ...[declared("operations"), operationGroup, explain, steps, signal, declared("delete-signals"), logs],
   ],
-  Workers: [fetch, ack, fail, release, step, run, workerGroup],
+  Workers: [fetch, ack, fail, release, commit, run, workerGroup],
   Queues: [
     queues,
     pausingPatterns(declared("pause")),

@@ -9,7 +9,7 @@ const subscriberText = (who: Subscriber | undefined) => who && `${who.name || "a
 
 const listSubscriptions = rpcCommand("listSubscriptions", {
   command: "list",
-  summary: "list the URLs that are notified when jobs become available",
+  summary: "list the URLs that are notified when jobs become available (experimental)",
   examples: ["corvo subscription list", "corvo subscription list -o wide"],
   table: (session) => ({
     empty: "No subscriptions",
@@ -31,6 +31,6 @@ const listSubscriptions = rpcCommand("listSubscriptions", {
 export const subscriptionGroup: CommandGroup = {
   name: "subscription",
   aliases: ["subscriptions"],
-  summary: "notify workers over HTTP when jobs become available",
+  summary: "notify workers over HTTP when jobs become available (experimental)",
   subcommands: [listSubscriptions],
 };

@@ -65,7 +65,7 @@ const phrases: readonly (readonly [rpc: string, route: string, text: string])[] 
   ["Ack", "POST ack/*", "Acknowledge job"],
   ["Fail", "POST fail/*", "Fail job"],
   ["Release", "POST release/*", "Release job"],
-  ["Step", "POST jobs/*/step", "Commit job"],
+  ["Commit", "POST jobs/*/commit", "Commit job"],
   ["Heartbeat", "POST heartbeat", "Send heartbeat"],
   ["WriteSteps", "POST steps", "Record steps"],
   ["AppendOutput", "POST output", "Append output"],

@@ -27,7 +27,7 @@ export interface JobRef {
   readonly createdMs: number;
 }
 
-/** The `LimitReport` messages of an ack, a failure, a release or a step. */
+/** The `LimitReport` messages of an ack, a failure, a release or a commit. */
 export interface Reports {
   buf: Uint8Array;
   limitsCount: number;
@@ -35,7 +35,7 @@ export interface Reports {
   limitsEnd: Int32Array;
 }
 
-/** The fields of an ack that `AckRequest`, `AckBatchItem` and `StepRequest` have in common. */
+/** The fields of an ack that `AckRequest`, `AckBatchItem` and `CommitRequest` have in common. */
 export interface Acknowledgement extends Reports, Partial<ArtifactRanges> {
   jobIdStart: number;
   jobIdEnd: number;

@@ -97,7 +97,7 @@ function reportsRefusal(s: State, r: HeartbeatRequestReader): Refusal | undefine
   return undefined;
 }
 
-/** What a heartbeat reports about a job. A step with `keep` reports the same. All ranges refer to one buffer. */
+/** What a heartbeat reports about a job. A commit with `keep` reports the same. All ranges refer to one buffer. */
 export interface ProgressReport {
   progressJsonStart: number;
   progressJsonEnd: number;

@@ -8,6 +8,7 @@ import { namespaceNumbers } from "../core/tenant.js";
 import { ack, ackBatch } from "./ack.js";
 import { cancellingFlag } from "./cancellation.js";
 import { inStartedWorkflow, previewClear, restoreMarkedRows } from "./clear.js";
+import { commit } from "./commit.js";
 import { decisionCommands, lifecycleHolds } from "./decisions.js";
 import { enqueue } from "./enqueue.js";
 import { fail } from "./fail.js";
@@ -20,7 +21,6 @@ import { leaderCommands } from "./leader-commands.js";
 import { queueCommands } from "./queue-commands.js";
 import { release } from "./release.js";
 import { previewPurge, retentionCommands } from "./retention.js";
-import { step } from "./step.js";
 import { suspendedFlag } from "./suspension.js";
 
 export const lifecycle = defineFeature({
@@ -38,7 +38,7 @@ export const lifecycle = defineFeature({
     rawCommand(Verb.ACK_BATCH, ackBatch),
     rawCommand(Verb.FAIL, fail),
     rawCommand(Verb.RELEASE, release),
-    rawCommand(Verb.STEP, step),
+    rawCommand(Verb.COMMIT, commit),
     rawCommand(Verb.LIFECYCLE, runFrame),
     ...jobCommands,
     ...decisionCommands,

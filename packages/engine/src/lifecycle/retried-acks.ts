@@ -5,8 +5,8 @@ import { putBytes, putRaw, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
   AckRequestReader,
   AckResponseTag,
-  StepRequestReader,
-  StepResponseTag,
+  CommitRequestReader,
+  CommitResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { Verb } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
@@ -17,11 +17,11 @@ import { sameBytes } from "../core/tables/hash-index.js";
 /** This is not valid UTF-8, so no reason can look like it. */
 const marker = Uint8Array.of(0xff);
 const ack = { request: new AckRequestReader(), tag: AckResponseTag.holdReason };
-const commit = { request: new StepRequestReader(), tag: StepResponseTag.holdReason };
+const commit = { request: new CommitRequestReader(), tag: CommitResponseTag.holdReason };
 
 /** Converts a command's response to the form in which it is stored, or back. Most responses have only one form. */
 export function convertResponse(c: Command, response: Uint8Array, to: "stored" | "sent"): Uint8Array {
-  if (response.length === 0 || (c.verb !== Verb.ACK && c.verb !== Verb.STEP)) return response;
+  if (response.length === 0 || (c.verb !== Verb.ACK && c.verb !== Verb.COMMIT)) return response;
   const { request, tag } = c.verb === Verb.ACK ? ack : commit;
   const { buf, holdReasonStart, holdReasonEnd } = request.read(c.buf, c.start, c.end);
   if (holdReasonEnd === holdReasonStart) return response;

@@ -30,7 +30,7 @@ const hotValidators: Partial<Record<ClientVerb, Validator>> = {
   [Verb.ACK]: worker.validateAck,
   [Verb.ACK_BATCH]: worker.validateAckBatch,
   [Verb.FAIL]: worker.validateFail,
-  [Verb.STEP]: worker.validateStep,
+  [Verb.COMMIT]: worker.validateCommit,
   [Verb.RELEASE]: worker.validateRelease,
   [Verb.HEARTBEAT]: validateHeartbeat,
   [Verb.WRITE_STEPS]: validateWriteSteps,

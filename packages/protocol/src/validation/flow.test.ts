@@ -38,7 +38,7 @@ const brief = (text: string): string => text.split(":")[0];
 const paths: Record<string, (flow: Flow) => string> = {
   "": (flow) => enqueue({ queue: "q", flow }),
   "jobs[1].": (flow) => enqueueBatch({ jobs: [{ queue: "q" }, { queue: "q", flow }] }),
-  "jobs[0].": (flow) => saysOf(pb.StepRequestSchema, worker.validateStep)({ jobId, jobs: [{ queue: "q", flow }] }),
+  "jobs[0].": (flow) => saysOf(pb.CommitRequestSchema, worker.validateCommit)({ jobId, jobs: [{ queue: "q", flow }] }),
   "job.": (flow) => putSchedule({ name: "s", cron: "@every 1m", job: { queue: "q", flow } }),
 };
 const steps = [{ queue: "q" }, { queue: "r" }];
@@ -185,7 +185,7 @@ test("reports are checked in every request that can carry them", () => {
     saysOf(pb.AckRequestSchema, worker.validateAck),
     saysOf(pb.FailRequestSchema, worker.validateFail),
     saysOf(pb.ReleaseRequestSchema, worker.validateRelease),
-    saysOf(pb.StepRequestSchema, worker.validateStep),
+    saysOf(pb.CommitRequestSchema, worker.validateCommit),
     (item: { jobId: string }) =>
       saysOf(pb.AckBatchRequestSchema, worker.validateAckBatch)({ items: [item] }).replace("items[0].", ""),
   ];

@@ -123,7 +123,7 @@ function itemsViolation(r: EnqueueRequestReader, size: number): Violation | unde
   return aboutField("INVALID_VALUE", "payload_json", rule);
 }
 
-/** Checks the `limits` of an acknowledgement, a failure, a release or a step, after the generated checks. */
+/** Checks the `limits` of an acknowledgement, a failure, a release or a commit, after the generated checks. */
 export function reportsViolation(r: WithLimits, options: ValidationOptions): Violation | undefined {
   return r.limitsCount === 0 ? undefined : limitsViolation(r, report, checkLimitReport, options);
 }

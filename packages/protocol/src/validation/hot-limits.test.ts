@@ -35,7 +35,7 @@ const valid: Record<string, object> = {
   HeartbeatRequest: {},
   JobArtifact: { url: "a" },
   ReleaseRequest: { jobId: "a" },
-  StepRequest: { jobId: "a" },
+  CommitRequest: { jobId: "a" },
   UsageReport: {},
   WorkerFacts: { workerId: "a" },
 };
@@ -49,7 +49,7 @@ const methods = [
   [worker.AckBatchRequestSchema, validation.validateAckBatch],
   [worker.FailRequestSchema, validation.validateFail],
   [worker.HeartbeatRequestSchema, validation.validateHeartbeat],
-  [worker.StepRequestSchema, validation.validateStep],
+  [worker.CommitRequestSchema, validation.validateCommit],
   [worker.ReleaseRequestSchema, validation.validateRelease],
 ] as const;
 
@@ -67,7 +67,7 @@ test.each(methods.map(([desc, validate]) => [desc.name, desc, validate] as const
       const verdict = validate(bytes, { ...defaultOptions, sender: { callerId: "a".repeat(64) } });
       const byProto = fault === undefined ? "accepted" : `${fault.reason} ${fault.field}`;
       const byHand = isRefusal(verdict) ? `${verdict.reason} ${verdict.field}` : "accepted";
-      if (byHand.startsWith("UNSUPPORTED")) continue; // a step's jobs have fewer fields
+      if (byHand.startsWith("UNSUPPORTED")) continue; // a commit's jobs have fewer fields
       if (fault !== undefined) rejected++;
       if (byProto !== byHand) differences.push(`${what}: ${byProto} by the proto, ${byHand} by the validator`);
     }

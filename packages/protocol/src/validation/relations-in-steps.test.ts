@@ -1,7 +1,7 @@
 import {
+  CommitRequestSchema,
   EnqueueBatchRequestSchema,
   LifecycleStreamRequestSchema,
-  StepRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { encode } from "../../test/validation.js";
@@ -34,7 +34,7 @@ test.each([
 test("only lists of jobs with a chain as text are converted", () => {
   const frame = encode(LifecycleStreamRequestSchema, { enqueues: [{ queue: "q" }, raw] });
   expect(hasRawRelations(LifecycleStreamRequestSchema, frame)).toBe(true);
-  expect(hasRawRelations(StepRequestSchema, encode(StepRequestSchema, { jobs: [raw] }))).toBe(true);
+  expect(hasRawRelations(CommitRequestSchema, encode(CommitRequestSchema, { jobs: [raw] }))).toBe(true);
   expect(hasRawRelations(EnqueueBatchRequestSchema, encode(EnqueueBatchRequestSchema, { jobs: [{}] }))).toBe(false);
   expect(hasRawRelations(EnqueueBatchRequestSchema, Buffer.from("0a05", "hex"))).toBe(false);
 });
@@ -56,7 +56,7 @@ test.each([
 
 test("what remains of the texts, and what they became, have limits for the whole request", () => {
   const refusalOf = (count: number, job: object) =>
-    convertedRefusal(StepRequestSchema, encode(StepRequestSchema, { jobs: Array(count).fill(job) }))?.message;
+    convertedRefusal(CommitRequestSchema, encode(CommitRequestSchema, { jobs: Array(count).fill(job) }))?.message;
   const other = { chainConfigJson: `{"x":"${"x".repeat(250_000)}"}` };
   expect([refusalOf(4, other), refusalOf(5, other)]).toEqual([undefined, expect.stringContaining("other than steps")]);
   expect(refusalOf(101, { chain: { steps: Array(1000).fill({}) } })).toContain("500000 values");

@@ -2,17 +2,17 @@
 // served in between. Validation would do this in one step, and reads each text ten times to do so.
 import type { DescMessage, Message } from "@bufbuild/protobuf";
 import {
+  CommitRequestReader,
   EnqueueBatchRequestReader,
   EnqueueRequestReader,
   LifecycleStreamRequestReader,
-  StepRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
+  CommitRequestSchema,
   EnqueueBatchRequestSchema,
   type EnqueueRequest,
   type LifecycleEnqueueItem,
   LifecycleStreamRequestSchema,
-  StepRequestSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { partsRefusal } from "../message-guard.js";
 import { messageParts } from "../message-parts.js";
@@ -26,7 +26,7 @@ const partBytesMax = 64 * 1024;
 const remainingBytesMax = 1024 * 1024;
 
 const batch = new EnqueueBatchRequestReader();
-const step = new StepRequestReader();
+const commit = new CommitRequestReader();
 const frame = new LifecycleStreamRequestReader();
 const job = new EnqueueRequestReader();
 
@@ -38,8 +38,8 @@ export function hasRawRelations(schema: DescMessage, request: Uint8Array): boole
 /** Returns the total size of all `chain_config_json` fields in a request, or 0 if the request is malformed. */
 function configBytes(schema: DescMessage, request: Uint8Array): number {
   try {
-    if (schema === EnqueueBatchRequestSchema || schema === StepRequestSchema) {
-      const { jobsCount, jobsStart, jobsEnd } = (schema === StepRequestSchema ? step : batch).read(request);
+    if (schema === EnqueueBatchRequestSchema || schema === CommitRequestSchema) {
+      const { jobsCount, jobsStart, jobsEnd } = (schema === CommitRequestSchema ? commit : batch).read(request);
       return sumOfConfigs(request, jobsCount, jobsStart, jobsEnd);
     }
     if (schema !== LifecycleStreamRequestSchema) return 0;

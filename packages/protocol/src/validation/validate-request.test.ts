@@ -33,11 +33,11 @@ test("a valid request says what later steps ask about it", () => {
     addsJobs: true,
     dependsOn: true,
   });
-  expect(facts(validation.validateStep(encode(worker.StepRequestSchema, { jobId: "j", resultJson: "1" })))).toEqual(
+  expect(facts(validation.validateCommit(encode(worker.CommitRequestSchema, { jobId: "j", resultJson: "1" })))).toEqual(
     plain,
   );
   expect(
-    facts(validation.validateStep(encode(worker.StepRequestSchema, { jobId: "j", jobs: [{ queue: "a" }] }))),
+    facts(validation.validateCommit(encode(worker.CommitRequestSchema, { jobId: "j", jobs: [{ queue: "a" }] }))),
   ).toEqual({
     ...plain,
     addsJobs: true,

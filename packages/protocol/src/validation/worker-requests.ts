@@ -120,12 +120,12 @@ export const validateRelease = hotValidator(
     (r.cancel && r.delayMs > 0 ? conflict("delay_ms", "cancel") : undefined),
 );
 
-export const validateStep = hotValidator(
-  new readers.StepRequestReader(),
-  schemas.StepRequestSchema,
+export const validateCommit = hotValidator(
+  new readers.CommitRequestReader(),
+  schemas.CommitRequestSchema,
   (r, options, findings) => {
     findings.addsJobs = r.jobsCount > 0;
-    const found = checks.checkStepRequest(r, checker, options) ?? reportsViolation(r, options);
+    const found = checks.checkCommitRequest(r, checker, options) ?? reportsViolation(r, options);
     if (found !== undefined) return found;
     for (let i = 0; i < r.jobsCount; i++) {
       const wrong =
@@ -141,5 +141,5 @@ export const validateStep = hotValidator(
 const dependentChild = aboutField(
   "UNSUPPORTED",
   "depends_on",
-  "is not supported for the jobs that a step adds. Enqueue this job separately.",
+  "is not supported for the jobs that a commit adds. Enqueue this job separately.",
 );

@@ -243,9 +243,9 @@ type HandWrittenCommand =
       final?: boolean;
       limits?: LimitReport[];
     }
-  /** With `keep`, the job keeps running. The new jobs of a step have no request IDs. */
+  /** With `keep`, the job keeps running. The new jobs of a commit have no request IDs. */
   | {
-      verb: "step";
+      verb: "commit";
       jobId: string;
       keep: boolean;
       result?: string;

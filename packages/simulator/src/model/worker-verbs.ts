@@ -26,7 +26,7 @@ export const workerCommands: Handlers = {
   ack,
   ackBatch,
   fail,
-  step,
+  commit,
   release,
   heartbeat,
   lifecycle,
@@ -153,8 +153,8 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
     : { kind: "failed", status: "retrying", nextAttemptMs: job.dueMs, attemptsRemaining: remaining };
 }
 
-/** Executes one step atomically: first all checks, then the new jobs, then the job itself. */
-function step(state: State, command: CommandOf<"step">): Outcome {
+/** Executes a commit atomically: first all checks, then the new jobs, then the job itself. */
+function commit(state: State, command: CommandOf<"commit">): Outcome {
   const job = state.jobs.get(command.jobId);
   const status = claimStatus(state, job, command.fence);
   if (status === "not_found")

@@ -61,7 +61,7 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
     nextAttemptMs: nextAttemptAtMs,
     attemptsRemaining,
   }),
-  step: ({ state, jobIds, outcomes, logIndex }) => ({
+  commit: ({ state, jobIds, outcomes, logIndex }) => ({
     kind: "stepped",
     state,
     jobIds,

@@ -179,7 +179,7 @@ const actions = new Set([
   "replay",
   "requeue",
   "priority",
-  "step",
+  "commit",
   "enqueue",
   "configure",
   "declare",

@@ -87,7 +87,7 @@ class _Recording:
             pb.EnqueueBatchRequest: self._enqueue_batch,
             batch_pb2.CreateBatchRequest: lambda _: batch_pb2.CreateBatchResponse(batch_id="batch_1"),
             batch_pb2.SealBatchRequest: lambda _: batch_pb2.SealBatchResponse(),
-            pb.StepRequest: self._commit,
+            pb.CommitRequest: self._commit,
             pb.HeartbeatRequest: self._heartbeat,
             pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(
                 features=["flow", "time_limit", "steps", "output"]
@@ -145,7 +145,7 @@ class _Recording:
         batch_id = "batch_1" if request.HasField("batch") else ""
         return pb.EnqueueBatchResponse(job_ids=[self._add(one) for one in request.jobs], batch_id=batch_id)
 
-    def _commit(self, request: pb.StepRequest) -> pb.StepResponse:
+    def _commit(self, request: pb.CommitRequest) -> pb.CommitResponse:
         if request.checkpoint_json:
             self.record.checkpoints.append(parsed(request.checkpoint_json))
         self._use(request)
@@ -154,7 +154,7 @@ class _Recording:
             ends = {"continue": ("pending", Continue()), "hold": ("held", Hold(request.hold_reason))}
             state, self.record.ended = ends.get(request.agent_status, ("completed", Done()))
             self.record.result = parsed(request.result_json)
-        return pb.StepResponse(state=state, job_ids=[self._add(one) for one in request.jobs])
+        return pb.CommitResponse(state=state, job_ids=[self._add(one) for one in request.jobs])
 
     def _heartbeat(self, request: pb.HeartbeatRequest) -> pb.HeartbeatResponse:
         for update in request.jobs.values():
@@ -163,7 +163,7 @@ class _Recording:
             self._use(update)
         return pb.HeartbeatResponse(jobs={job_id: pb.HeartbeatJobResponse(status="ok") for job_id in request.jobs})
 
-    def _use(self, message: pb.StepRequest | pb.HeartbeatJobUpdate) -> None:
+    def _use(self, message: pb.CommitRequest | pb.HeartbeatJobUpdate) -> None:
         if message.HasField("usage"):
             self._charge(message.usage)
 

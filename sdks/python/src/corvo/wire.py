@@ -42,7 +42,7 @@ _EVENTS_IDLE_TIMEOUT_S = 45.0
 _IN_FLIGHT_MAX = 32
 """Each running call needs a connection, so a burst of thousands must wait instead of using up file descriptors."""
 _LEASE_METHODS = frozenset(
-    [_WORKER_SERVICE + method for method in ("Heartbeat", "Ack", "Fail", "Release", "Step")]
+    [_WORKER_SERVICE + method for method in ("Heartbeat", "Ack", "Fail", "Release", "Commit")]
     + ["/corvo.v1.StepService/WriteSteps", "/corvo.v1.OutputService/AppendOutput"]
 )
 """Leases depend on these calls, so they have a limit of their own and never wait behind others."""

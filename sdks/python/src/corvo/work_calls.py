@@ -337,7 +337,7 @@ class WorkCalls(EnqueueCalls):
         if len(split(jobs)) > 1:
             message = "a commit can add at most 10,000 jobs or 15 MiB; split the jobs over several commits"
             raise error_of(message, reason="TOO_LARGE", code="invalid_argument", field="jobs")
-        request = pb.StepRequest(
+        request = pb.CommitRequest(
             job_id=job_id,
             fence=fence,
             jobs=jobs,
@@ -351,7 +351,7 @@ class WorkCalls(EnqueueCalls):
             hold_reason=hold_reason,
             request_id=request_id or new_request_id(),
         )
-        answer = await self._connection.call(request, pb.StepResponse)
+        answer = await self._connection.call(request, pb.CommitResponse)
         return Committed(answer.state, list(answer.job_ids))
 
     async def heartbeat(self, jobs: Mapping[str, Heartbeat], *, worker: WorkerFacts | None = None) -> dict[str, Lease]:

@@ -22,7 +22,7 @@ export function nativeHandlers(deps: NativeDeps): Partial<Record<keyof typeof Wo
     ack: command(Verb.ACK),
     ackBatch: command(Verb.ACK_BATCH),
     fail: command(Verb.FAIL),
-    step: command(Verb.STEP),
+    commit: command(Verb.COMMIT),
     release: command(Verb.RELEASE),
     heartbeat: heartbeatHandler(deps, deps.workers),
     streamLifecycle: lifecycleHandler(deps, deps.streams),

@@ -53,15 +53,23 @@ const (
 type SubscriptionServiceClient interface {
 	// Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
 	// subscriptions of all namespaces.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	ListSubscriptions(context.Context, *connect.Request[v1.ListSubscriptionsRequest]) (*connect.Response[v1.ListSubscriptionsResponse], error)
 	// Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
 	// `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	CreateSubscription(context.Context, *connect.Request[v1.CreateSubscriptionRequest]) (*connect.Response[v1.CreateSubscriptionResponse], error)
 	// Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
 	// return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	RenewSubscription(context.Context, *connect.Request[v1.RenewSubscriptionRequest]) (*connect.Response[v1.RenewSubscriptionResponse], error)
 	// Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
 	// fails with `NOT_FOUND` if the subscription does not exist.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	DeleteSubscription(context.Context, *connect.Request[v1.DeleteSubscriptionRequest]) (*connect.Response[v1.DeleteSubscriptionResponse], error)
 }
 
@@ -136,15 +144,23 @@ func (c *subscriptionServiceClient) DeleteSubscription(ctx context.Context, req 
 type SubscriptionServiceHandler interface {
 	// Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
 	// subscriptions of all namespaces.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	ListSubscriptions(context.Context, *connect.Request[v1.ListSubscriptionsRequest]) (*connect.Response[v1.ListSubscriptionsResponse], error)
 	// Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
 	// `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	CreateSubscription(context.Context, *connect.Request[v1.CreateSubscriptionRequest]) (*connect.Response[v1.CreateSubscriptionResponse], error)
 	// Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
 	// return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	RenewSubscription(context.Context, *connect.Request[v1.RenewSubscriptionRequest]) (*connect.Response[v1.RenewSubscriptionResponse], error)
 	// Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
 	// fails with `NOT_FOUND` if the subscription does not exist.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	DeleteSubscription(context.Context, *connect.Request[v1.DeleteSubscriptionRequest]) (*connect.Response[v1.DeleteSubscriptionResponse], error)
 }
 

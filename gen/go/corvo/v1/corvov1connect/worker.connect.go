@@ -55,8 +55,8 @@ const (
 	WorkerServiceAckBatchProcedure = "/corvo.v1.WorkerService/AckBatch"
 	// WorkerServiceFailProcedure is the fully-qualified name of the WorkerService's Fail RPC.
 	WorkerServiceFailProcedure = "/corvo.v1.WorkerService/Fail"
-	// WorkerServiceStepProcedure is the fully-qualified name of the WorkerService's Step RPC.
-	WorkerServiceStepProcedure = "/corvo.v1.WorkerService/Step"
+	// WorkerServiceCommitProcedure is the fully-qualified name of the WorkerService's Commit RPC.
+	WorkerServiceCommitProcedure = "/corvo.v1.WorkerService/Commit"
 	// WorkerServiceReleaseProcedure is the fully-qualified name of the WorkerService's Release RPC.
 	WorkerServiceReleaseProcedure = "/corvo.v1.WorkerService/Release"
 	// WorkerServiceHeartbeatProcedure is the fully-qualified name of the WorkerService's Heartbeat RPC.
@@ -102,7 +102,7 @@ type WorkerServiceClient interface {
 	// checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
 	// lets the worker keep it. Nothing changes if the job is not active, if the fencing token is out of date, or if any
 	// of the new jobs is rejected. Set `request_id` to make the request safe to retry.
-	Step(context.Context, *connect.Request[v1.StepRequest]) (*connect.Response[v1.StepResponse], error)
+	Commit(context.Context, *connect.Request[v1.CommitRequest]) (*connect.Response[v1.CommitResponse], error)
 	// Returns an active job to its queue without using up an attempt. Call this when a worker shuts down, or when the job
 	// should run later. The job goes to the front of its priority level, or becomes `scheduled` if you set `delay_ms`.
 	// Set `cancel` to cancel the job instead. The request fails if the job is not active or the fencing token is out of
@@ -182,10 +182,10 @@ func NewWorkerServiceClient(httpClient connect.HTTPClient, baseURL string, opts 
 			connect.WithSchema(workerServiceMethods.ByName("Fail")),
 			connect.WithClientOptions(opts...),
 		),
-		step: connect.NewClient[v1.StepRequest, v1.StepResponse](
+		commit: connect.NewClient[v1.CommitRequest, v1.CommitResponse](
 			httpClient,
-			baseURL+WorkerServiceStepProcedure,
-			connect.WithSchema(workerServiceMethods.ByName("Step")),
+			baseURL+WorkerServiceCommitProcedure,
+			connect.WithSchema(workerServiceMethods.ByName("Commit")),
 			connect.WithClientOptions(opts...),
 		),
 		release: connect.NewClient[v1.ReleaseRequest, v1.ReleaseResponse](
@@ -232,7 +232,7 @@ type workerServiceClient struct {
 	ack             *connect.Client[v1.AckRequest, v1.AckResponse]
 	ackBatch        *connect.Client[v1.AckBatchRequest, v1.AckBatchResponse]
 	fail            *connect.Client[v1.FailRequest, v1.FailResponse]
-	step            *connect.Client[v1.StepRequest, v1.StepResponse]
+	commit          *connect.Client[v1.CommitRequest, v1.CommitResponse]
 	release         *connect.Client[v1.ReleaseRequest, v1.ReleaseResponse]
 	heartbeat       *connect.Client[v1.HeartbeatRequest, v1.HeartbeatResponse]
 	streamLifecycle *connect.Client[v1.LifecycleStreamRequest, v1.LifecycleStreamResponse]
@@ -280,9 +280,9 @@ func (c *workerServiceClient) Fail(ctx context.Context, req *connect.Request[v1.
 	return c.fail.CallUnary(ctx, req)
 }
 
-// Step calls corvo.v1.WorkerService.Step.
-func (c *workerServiceClient) Step(ctx context.Context, req *connect.Request[v1.StepRequest]) (*connect.Response[v1.StepResponse], error) {
-	return c.step.CallUnary(ctx, req)
+// Commit calls corvo.v1.WorkerService.Commit.
+func (c *workerServiceClient) Commit(ctx context.Context, req *connect.Request[v1.CommitRequest]) (*connect.Response[v1.CommitResponse], error) {
+	return c.commit.CallUnary(ctx, req)
 }
 
 // Release calls corvo.v1.WorkerService.Release.
@@ -341,7 +341,7 @@ type WorkerServiceHandler interface {
 	// checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
 	// lets the worker keep it. Nothing changes if the job is not active, if the fencing token is out of date, or if any
 	// of the new jobs is rejected. Set `request_id` to make the request safe to retry.
-	Step(context.Context, *connect.Request[v1.StepRequest]) (*connect.Response[v1.StepResponse], error)
+	Commit(context.Context, *connect.Request[v1.CommitRequest]) (*connect.Response[v1.CommitResponse], error)
 	// Returns an active job to its queue without using up an attempt. Call this when a worker shuts down, or when the job
 	// should run later. The job goes to the front of its priority level, or becomes `scheduled` if you set `delay_ms`.
 	// Set `cancel` to cancel the job instead. The request fails if the job is not active or the fencing token is out of
@@ -417,10 +417,10 @@ func NewWorkerServiceHandler(svc WorkerServiceHandler, opts ...connect.HandlerOp
 		connect.WithSchema(workerServiceMethods.ByName("Fail")),
 		connect.WithHandlerOptions(opts...),
 	)
-	workerServiceStepHandler := connect.NewUnaryHandler(
-		WorkerServiceStepProcedure,
-		svc.Step,
-		connect.WithSchema(workerServiceMethods.ByName("Step")),
+	workerServiceCommitHandler := connect.NewUnaryHandler(
+		WorkerServiceCommitProcedure,
+		svc.Commit,
+		connect.WithSchema(workerServiceMethods.ByName("Commit")),
 		connect.WithHandlerOptions(opts...),
 	)
 	workerServiceReleaseHandler := connect.NewUnaryHandler(
@@ -472,8 +472,8 @@ func NewWorkerServiceHandler(svc WorkerServiceHandler, opts ...connect.HandlerOp
 			workerServiceAckBatchHandler.ServeHTTP(w, r)
 		case WorkerServiceFailProcedure:
 			workerServiceFailHandler.ServeHTTP(w, r)
-		case WorkerServiceStepProcedure:
-			workerServiceStepHandler.ServeHTTP(w, r)
+		case WorkerServiceCommitProcedure:
+			workerServiceCommitHandler.ServeHTTP(w, r)
 		case WorkerServiceReleaseProcedure:
 			workerServiceReleaseHandler.ServeHTTP(w, r)
 		case WorkerServiceHeartbeatProcedure:
@@ -525,8 +525,8 @@ func (UnimplementedWorkerServiceHandler) Fail(context.Context, *connect.Request[
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.WorkerService.Fail is not implemented"))
 }
 
-func (UnimplementedWorkerServiceHandler) Step(context.Context, *connect.Request[v1.StepRequest]) (*connect.Response[v1.StepResponse], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.WorkerService.Step is not implemented"))
+func (UnimplementedWorkerServiceHandler) Commit(context.Context, *connect.Request[v1.CommitRequest]) (*connect.Response[v1.CommitResponse], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.WorkerService.Commit is not implemented"))
 }
 
 func (UnimplementedWorkerServiceHandler) Release(context.Context, *connect.Request[v1.ReleaseRequest]) (*connect.Response[v1.ReleaseResponse], error) {

@@ -36,6 +36,8 @@ const (
 // Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
 // subscription belongs to a namespace, survives restarts, and expires unless you renew it.
 //
+// Subscriptions are experimental: this service may change or be removed in any release.
+//
 // When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
 // `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
 // subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -44,15 +46,23 @@ const (
 type SubscriptionServiceClient interface {
 	// Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
 	// subscriptions of all namespaces.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	ListSubscriptions(ctx context.Context, in *ListSubscriptionsRequest, opts ...grpc.CallOption) (*ListSubscriptionsResponse, error)
 	// Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
 	// `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	CreateSubscription(ctx context.Context, in *CreateSubscriptionRequest, opts ...grpc.CallOption) (*CreateSubscriptionResponse, error)
 	// Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
 	// return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	RenewSubscription(ctx context.Context, in *RenewSubscriptionRequest, opts ...grpc.CallOption) (*RenewSubscriptionResponse, error)
 	// Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
 	// fails with `NOT_FOUND` if the subscription does not exist.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	DeleteSubscription(ctx context.Context, in *DeleteSubscriptionRequest, opts ...grpc.CallOption) (*DeleteSubscriptionResponse, error)
 }
 
@@ -111,6 +121,8 @@ func (c *subscriptionServiceClient) DeleteSubscription(ctx context.Context, in *
 // Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
 // subscription belongs to a namespace, survives restarts, and expires unless you renew it.
 //
+// Subscriptions are experimental: this service may change or be removed in any release.
+//
 // When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
 // `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
 // subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -119,15 +131,23 @@ func (c *subscriptionServiceClient) DeleteSubscription(ctx context.Context, in *
 type SubscriptionServiceServer interface {
 	// Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
 	// subscriptions of all namespaces.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	ListSubscriptions(context.Context, *ListSubscriptionsRequest) (*ListSubscriptionsResponse, error)
 	// Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
 	// `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	CreateSubscription(context.Context, *CreateSubscriptionRequest) (*CreateSubscriptionResponse, error)
 	// Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
 	// return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	RenewSubscription(context.Context, *RenewSubscriptionRequest) (*RenewSubscriptionResponse, error)
 	// Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
 	// fails with `NOT_FOUND` if the subscription does not exist.
+	//
+	// This method is experimental, and may change or be removed in any release.
 	DeleteSubscription(context.Context, *DeleteSubscriptionRequest) (*DeleteSubscriptionResponse, error)
 	mustEmbedUnimplementedSubscriptionServiceServer()
 }

@@ -32,7 +32,7 @@ const (
 	WorkerService_Ack_FullMethodName             = "/corvo.v1.WorkerService/Ack"
 	WorkerService_AckBatch_FullMethodName        = "/corvo.v1.WorkerService/AckBatch"
 	WorkerService_Fail_FullMethodName            = "/corvo.v1.WorkerService/Fail"
-	WorkerService_Step_FullMethodName            = "/corvo.v1.WorkerService/Step"
+	WorkerService_Commit_FullMethodName          = "/corvo.v1.WorkerService/Commit"
 	WorkerService_Release_FullMethodName         = "/corvo.v1.WorkerService/Release"
 	WorkerService_Heartbeat_FullMethodName       = "/corvo.v1.WorkerService/Heartbeat"
 	WorkerService_StreamLifecycle_FullMethodName = "/corvo.v1.WorkerService/StreamLifecycle"
@@ -79,7 +79,7 @@ type WorkerServiceClient interface {
 	// checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
 	// lets the worker keep it. Nothing changes if the job is not active, if the fencing token is out of date, or if any
 	// of the new jobs is rejected. Set `request_id` to make the request safe to retry.
-	Step(ctx context.Context, in *StepRequest, opts ...grpc.CallOption) (*StepResponse, error)
+	Commit(ctx context.Context, in *CommitRequest, opts ...grpc.CallOption) (*CommitResponse, error)
 	// Returns an active job to its queue without using up an attempt. Call this when a worker shuts down, or when the job
 	// should run later. The job goes to the front of its priority level, or becomes `scheduled` if you set `delay_ms`.
 	// Set `cancel` to cancel the job instead. The request fails if the job is not active or the fencing token is out of
@@ -188,10 +188,10 @@ func (c *workerServiceClient) Fail(ctx context.Context, in *FailRequest, opts ..
 	return out, nil
 }
 
-func (c *workerServiceClient) Step(ctx context.Context, in *StepRequest, opts ...grpc.CallOption) (*StepResponse, error) {
+func (c *workerServiceClient) Commit(ctx context.Context, in *CommitRequest, opts ...grpc.CallOption) (*CommitResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(StepResponse)
-	err := c.cc.Invoke(ctx, WorkerService_Step_FullMethodName, in, out, cOpts...)
+	out := new(CommitResponse)
+	err := c.cc.Invoke(ctx, WorkerService_Commit_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -299,7 +299,7 @@ type WorkerServiceServer interface {
 	// checkpoint, records the usage, adds the new jobs as children of this job, and then either acknowledges the job or
 	// lets the worker keep it. Nothing changes if the job is not active, if the fencing token is out of date, or if any
 	// of the new jobs is rejected. Set `request_id` to make the request safe to retry.
-	Step(context.Context, *StepRequest) (*StepResponse, error)
+	Commit(context.Context, *CommitRequest) (*CommitResponse, error)
 	// Returns an active job to its queue without using up an attempt. Call this when a worker shuts down, or when the job
 	// should run later. The job goes to the front of its priority level, or becomes `scheduled` if you set `delay_ms`.
 	// Set `cancel` to cancel the job instead. The request fails if the job is not active or the fencing token is out of
@@ -352,8 +352,8 @@ func (UnimplementedWorkerServiceServer) AckBatch(context.Context, *AckBatchReque
 func (UnimplementedWorkerServiceServer) Fail(context.Context, *FailRequest) (*FailResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Fail not implemented")
 }
-func (UnimplementedWorkerServiceServer) Step(context.Context, *StepRequest) (*StepResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Step not implemented")
+func (UnimplementedWorkerServiceServer) Commit(context.Context, *CommitRequest) (*CommitResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Commit not implemented")
 }
 func (UnimplementedWorkerServiceServer) Release(context.Context, *ReleaseRequest) (*ReleaseResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Release not implemented")
@@ -535,20 +535,20 @@ func _WorkerService_Fail_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
-func _WorkerService_Step_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(StepRequest)
+func _WorkerService_Commit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CommitRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(WorkerServiceServer).Step(ctx, in)
+		return srv.(WorkerServiceServer).Commit(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: WorkerService_Step_FullMethodName,
+		FullMethod: WorkerService_Commit_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(WorkerServiceServer).Step(ctx, req.(*StepRequest))
+		return srv.(WorkerServiceServer).Commit(ctx, req.(*CommitRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -665,8 +665,8 @@ var WorkerService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _WorkerService_Fail_Handler,
 		},
 		{
-			MethodName: "Step",
-			Handler:    _WorkerService_Step_Handler,
+			MethodName: "Commit",
+			Handler:    _WorkerService_Commit_Handler,
 		},
 		{
 			MethodName: "Release",

@@ -451,6 +451,8 @@ export const DeleteSubscriptionResponseSchema: GenMessage<DeleteSubscriptionResp
  * Manages subscriptions, which wake up workers that cannot keep a fetch open, such as serverless functions. A
  * subscription belongs to a namespace, survives restarts, and expires unless you renew it.
  *
+ * Subscriptions are experimental: this service may change or be removed in any release.
+ *
  * When an empty queue receives a job, Corvo sends a POST request with the JSON fields `subscription_id`, `queue`,
  * `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
  * subscription has a secret, notifications are signed in the same way as webhook deliveries.
@@ -464,6 +466,8 @@ export const SubscriptionService: GenService<{
    * Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
    * subscriptions of all namespaces.
    *
+   * This method is experimental, and may change or be removed in any release.
+   *
    * @generated from rpc corvo.v1.SubscriptionService.ListSubscriptions
    */
   listSubscriptions: {
@@ -474,6 +478,8 @@ export const SubscriptionService: GenService<{
   /**
    * Creates a new subscription. The request fails with `FORBIDDEN` if you name a queue in another namespace, and with
    * `QUOTA_EXCEEDED` if the namespace already has 10,000 subscriptions or they total 8 MiB.
+   *
+   * This method is experimental, and may change or be removed in any release.
    *
    * @generated from rpc corvo.v1.SubscriptionService.CreateSubscription
    */
@@ -486,6 +492,8 @@ export const SubscriptionService: GenService<{
    * Extends a subscription's lifetime. If several renewals arrive at once, one of them takes effect, and all of them
    * return its expiry time. The request fails with `NOT_FOUND` if the subscription has expired or been deleted.
    *
+   * This method is experimental, and may change or be removed in any release.
+   *
    * @generated from rpc corvo.v1.SubscriptionService.RenewSubscription
    */
   renewSubscription: {
@@ -496,6 +504,8 @@ export const SubscriptionService: GenService<{
   /**
    * Deletes a subscription. An admin of the `default` namespace can delete subscriptions in any namespace. The request
    * fails with `NOT_FOUND` if the subscription does not exist.
+   *
+   * This method is experimental, and may change or be removed in any release.
    *
    * @generated from rpc corvo.v1.SubscriptionService.DeleteSubscription
    */

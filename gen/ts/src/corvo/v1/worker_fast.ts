@@ -9538,8 +9538,8 @@ export function encodeFailResponse(w: Writer, init: FailResponseInit): void {
   if (init.attemptsRemaining !== undefined && init.attemptsRemaining !== 0) putInt32(w, 24, init.attemptsRemaining);
 }
 
-/** Reads corvo.v1.StepRequest. */
-export class StepRequestReader extends Reader {
+/** Reads corvo.v1.CommitRequest. */
+export class CommitRequestReader extends Reader {
   jobIdStart = 0;
   jobIdEnd = 0;
   agentStatusStart = 0;
@@ -9908,8 +9908,8 @@ export class StepRequestReader extends Reader {
   }
 }
 
-/** Tags of corvo.v1.StepRequest for the put functions. */
-export const StepRequestTag = {
+/** Tags of corvo.v1.CommitRequest for the put functions. */
+export const CommitRequestTag = {
   jobId: 10,
   agentStatus: 18,
   keep: 24,
@@ -9927,8 +9927,8 @@ export const StepRequestTag = {
   limits: 1122,
 } as const;
 
-/** What `encodeStepRequest` writes. What is absent or zero is not written. */
-export interface StepRequestInit {
+/** What `encodeCommitRequest` writes. What is absent or zero is not written. */
+export interface CommitRequestInit {
   jobId?: string | Uint8Array;
   agentStatus?: string | Uint8Array;
   keep?: boolean;
@@ -9946,28 +9946,28 @@ export interface StepRequestInit {
   limits?: readonly LimitReportInit[];
 }
 
-let usageOfStepRequest = 0;
-let jobsOfStepRequest = 0;
-let limitsOfStepRequest = 0;
-/** Writes the fields of corvo.v1.StepRequest, without a length before them. */
-export function encodeStepRequest(w: Writer, init: StepRequestInit): void {
+let usageOfCommitRequest = 0;
+let jobsOfCommitRequest = 0;
+let limitsOfCommitRequest = 0;
+/** Writes the fields of corvo.v1.CommitRequest, without a length before them. */
+export function encodeCommitRequest(w: Writer, init: CommitRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.agentStatus !== undefined && init.agentStatus.length > 0) putStringOrBytes(w, 18, init.agentStatus);
   if (init.keep !== undefined && init.keep) putBool(w, 24, init.keep);
   if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 34, init.resultJson);
   if (init.checkpointJson !== undefined && init.checkpointJson.length > 0) putStringOrBytes(w, 42, init.checkpointJson);
   if (init.usage !== undefined) {
-    const at = beginMessage(w, 50, usageOfStepRequest);
+    const at = beginMessage(w, 50, usageOfCommitRequest);
     encodeUsageReport(w, init.usage);
-    usageOfStepRequest = endMessage(w, at);
+    usageOfCommitRequest = endMessage(w, at);
   }
   if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 58, init.holdReason);
   if (init.stepStatus !== undefined && init.stepStatus.length > 0) putStringOrBytes(w, 66, init.stepStatus);
   if (init.jobs !== undefined) {
     for (const one of init.jobs) {
-      const at = beginMessage(w, 74, jobsOfStepRequest);
+      const at = beginMessage(w, 74, jobsOfCommitRequest);
       encodeEnqueueRequest(w, one);
-      jobsOfStepRequest = endMessage(w, at);
+      jobsOfCommitRequest = endMessage(w, at);
     }
   }
   if (init.fence !== undefined && init.fence != 0) putInt64OrBigInt(w, 800, init.fence);
@@ -9976,16 +9976,16 @@ export function encodeStepRequest(w: Writer, init: StepRequestInit): void {
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.limits !== undefined) {
     for (const one of init.limits) {
-      const at = beginMessage(w, 1122, limitsOfStepRequest);
+      const at = beginMessage(w, 1122, limitsOfCommitRequest);
       encodeLimitReport(w, one);
-      limitsOfStepRequest = endMessage(w, at);
+      limitsOfCommitRequest = endMessage(w, at);
     }
   }
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
-/** Reads corvo.v1.StepResponse. */
-export class StepResponseReader extends Reader {
+/** Reads corvo.v1.CommitResponse. */
+export class CommitResponseReader extends Reader {
   stateStart = 0;
   stateEnd = 0;
   jobIdsCount = 0;
@@ -10184,8 +10184,8 @@ export class StepResponseReader extends Reader {
   }
 }
 
-/** Tags of corvo.v1.StepResponse for the put functions. */
-export const StepResponseTag = {
+/** Tags of corvo.v1.CommitResponse for the put functions. */
+export const CommitResponseTag = {
   state: 10,
   jobIds: 18,
   holdReason: 26,
@@ -10194,8 +10194,8 @@ export const StepResponseTag = {
   logIndex: 1536,
 } as const;
 
-/** What `encodeStepResponse` writes. What is absent or zero is not written. */
-export interface StepResponseInit {
+/** What `encodeCommitResponse` writes. What is absent or zero is not written. */
+export interface CommitResponseInit {
   state?: string | Uint8Array;
   jobIds?: readonly (string | Uint8Array)[];
   holdReason?: string | Uint8Array;
@@ -10204,8 +10204,8 @@ export interface StepResponseInit {
   logIndex?: number | bigint;
 }
 
-/** Writes the fields of corvo.v1.StepResponse, without a length before them. */
-export function encodeStepResponse(w: Writer, init: StepResponseInit): void {
+/** Writes the fields of corvo.v1.CommitResponse, without a length before them. */
+export function encodeCommitResponse(w: Writer, init: CommitResponseInit): void {
   if (init.state !== undefined && init.state.length > 0) putStringOrBytes(w, 10, init.state);
   if (init.jobIds !== undefined) for (const one of init.jobIds) putStringOrBytes(w, 18, one);
   if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 26, init.holdReason);

@@ -3,11 +3,11 @@
 
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import {
+  CommitRequestReader,
   EnqueueBatchRequestReader,
   EnqueueRequestReader,
   EnqueueRequestTag,
   LifecycleStreamRequestReader,
-  StepRequestReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { commandFlags, JobIdReader, type Refusal, Verb } from "@corvo/protocol";
 import { staleLookup } from "../../core/command.js";
@@ -21,7 +21,7 @@ import { stateOfFinished } from "../../lifecycle/finished-jobs.js";
 const request = new EnqueueRequestReader();
 const batch = new EnqueueBatchRequestReader();
 const frame = new LifecycleStreamRequestReader();
-const step = new StepRequestReader();
+const commit = new CommitRequestReader();
 const jobId = new JobIdReader();
 
 export function dependencyIds(r: EnqueueRequestReader): Uint8Array[] {
@@ -64,7 +64,7 @@ export function jobsToLookUp(
   body: Uint8Array,
   flags = 0,
 ): number[] | undefined {
-  if (verb !== Verb.ENQUEUE && verb !== Verb.ENQUEUE_BATCH && verb !== Verb.LIFECYCLE && verb !== Verb.STEP)
+  if (verb !== Verb.ENQUEUE && verb !== Verb.ENQUEUE_BATCH && verb !== Verb.LIFECYCLE && verb !== Verb.COMMIT)
     return undefined;
   const withParents = (flags & commandFlags.confinedAdmin) !== 0;
   if (
@@ -84,7 +84,7 @@ export function jobsToLookUp(
     if (verb === Verb.ENQUEUE) collect(1, [0], [body.length]);
     else if (verb === Verb.LIFECYCLE) collect(frame.read(body).enqueuesCount, frame.enqueuesStart, frame.enqueuesEnd);
     else {
-      const list = (verb === Verb.STEP ? step : batch).read(body);
+      const list = (verb === Verb.COMMIT ? commit : batch).read(body);
       collect(list.jobsCount, list.jobsStart, list.jobsEnd);
     }
   } catch {

@@ -20,7 +20,7 @@ from typing import Any
 
 from corvo.v1.output_pb2 import AppendOutputRequest, AppendOutputResponse, OutputChunkResult
 from corvo.v1.step_pb2 import WriteStepsRequest
-from corvo.v1.worker_pb2 import StepResponse
+from corvo.v1.worker_pb2 import CommitResponse
 
 from ..attempt import AroundJob
 from ..delivery import Job, SyncJob
@@ -342,7 +342,7 @@ def _forward(job: SyncJob[Any, Any], request: Request) -> Any:
         return error
     if isinstance(request.message, WriteStepsRequest) or getattr(request.message, "checkpoint_json", None):
         job._lease_state.can_resume = True
-    if isinstance(answer, StepResponse) and answer.state != "active":
+    if isinstance(answer, CommitResponse) and answer.state != "active":
         job._lease_state.acknowledged = True
     return answer
 

@@ -1,4 +1,4 @@
-// A step lets a running job add other jobs and save a checkpoint, or finish, in one atomic command.
+// A commit lets a running job add other jobs and save a checkpoint, or finish, in one atomic command.
 
 import {
   beginMessage,
@@ -12,11 +12,11 @@ import {
   Writer,
 } from "@corvo/gen/corvo/fast/runtime.js";
 import {
+  CommitRequestReader,
+  CommitResponseTag,
   EnqueueBatchRequestReader,
   EnqueueBatchRequestTag,
   EnqueueRequestReader,
-  StepRequestReader,
-  StepResponseTag,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { isRefusal, limits, type Refusal, refuse } from "@corvo/protocol";
 import { type Command, dryRun, listTooLong, runDeferred } from "../core/command.js";
@@ -32,7 +32,7 @@ import { type ProgressReport, progressRefusal, recordHeartbeat, recordUsage, ren
 import { Inheritance } from "./inheritance.js";
 import { applyReports, isStaleLease, staleFence } from "./leases.js";
 
-const reader = new StepRequestReader();
+const reader = new CommitRequestReader();
 const job = new EnqueueRequestReader();
 const children = new EnqueueBatchRequestReader();
 const w = new Writer(64 * 1024);
@@ -41,7 +41,7 @@ const w = new Writer(64 * 1024);
  * Adds a running job's children and then completes the job, or keeps it running if the request has `keep`. Everything
  * is checked before anything changes.
  */
-export function step(s: State, c: Command): Refusal | undefined {
+export function commit(s: State, c: Command): Refusal | undefined {
   const r = reader.read(c.buf, c.start, c.end);
   if (r.jobIdEnd === r.jobIdStart) return refuse("REQUIRED", "job_id is required", { field: "job_id" });
   if (r.jobsCount > limits.itemsMax) return listTooLong("jobs", r.jobsCount);
@@ -68,23 +68,23 @@ export function step(s: State, c: Command): Refusal | undefined {
   if (refusal !== undefined) return refusal;
   // Add the children first, while their parent still exists.
   const outcomes = jobs && addChildren(s, row, jobs, inheritance!);
-  const acknowledged = r.keep ? undefined : acknowledgeStep(s, row, r, c.flags);
+  const acknowledged = r.keep ? undefined : acknowledgeCommit(s, row, r, c.flags);
   const state = r.keep ? keep(s, row, r) : acknowledged ? stateOf(acknowledged) : "active";
   if (!s.needsResponse) return undefined;
   const { out } = s;
-  putText(out, StepResponseTag.state, state);
+  putText(out, CommitResponseTag.state, state);
   if (acknowledged && acknowledged.iteration > 0) {
     const { holdReason, iteration } = acknowledged;
-    if (holdReason.length > 0) putBytes(out, StepResponseTag.holdReason, holdReason);
-    putInt32(out, StepResponseTag.iteration, iteration);
+    if (holdReason.length > 0) putBytes(out, CommitResponseTag.holdReason, holdReason);
+    putInt32(out, CommitResponseTag.iteration, iteration);
   }
-  if (jobs && outcomes) putPackedInt32(out, StepResponseTag.outcomes, outcomes, r.jobsCount);
-  putUint64(out, StepResponseTag.logIndex, s.appliedIndex);
+  if (jobs && outcomes) putPackedInt32(out, CommitResponseTag.outcomes, outcomes, r.jobsCount);
+  putUint64(out, CommitResponseTag.logIndex, s.appliedIndex);
   return undefined;
 }
 
-/** Writes a step's jobs to `w` as a batch. They are the running job's children, unless they name another parent. */
-function writeChildren(r: StepRequestReader, inheritance: Inheritance): Refusal | undefined {
+/** Writes a commit's jobs to `w` as a batch. They are the running job's children, unless they name another parent. */
+function writeChildren(r: CommitRequestReader, inheritance: Inheritance): Refusal | undefined {
   const refusal = inheritance.sizeRefusal(r.jobsCount, "jobs");
   if (refusal !== undefined) return refusal;
   w.reset();
@@ -107,7 +107,7 @@ function isChild({ buf, parentIdStart, parentIdEnd }: EnqueueRequestReader, { pa
 
 function addChildren(s: State, parent: number, jobs: CheckedJobs, inheritance: Inheritance): Int32Array {
   const firstSeq = s.lastSeq + s.idStep;
-  const outcomes = addJobs(s, jobs, StepResponseTag.jobIds);
+  const outcomes = addJobs(s, jobs, CommitResponseTag.jobIds);
   for (let seq = firstSeq; seq <= s.lastSeq; seq += s.idStep) {
     const row = liveJobRow(s, seq);
     if (row === -1 || !isChild(s.readRequest(row, job), inheritance)) continue;
@@ -117,17 +117,17 @@ function addChildren(s: State, parent: number, jobs: CheckedJobs, inheritance: I
   return outcomes;
 }
 
-function refusalOf(s: State, row: number, r: StepRequestReader, flags: number): Refusal | undefined {
+function refusalOf(s: State, row: number, r: CommitRequestReader, flags: number): Refusal | undefined {
   const acknowledged = acknowledge(s, row, r, flags);
   return isRefusal(acknowledged) ? acknowledged : undefined;
 }
 
 /**
- * Applies a step's ack, which was checked before the children were added. The memory that the children take must
+ * Applies a commit's ack, which was checked before the children were added. The memory that the children take must
  * therefore not cause an error now. If the ack still fails, this returns undefined and the job stays active, because
  * the children cannot be taken back.
  */
-function acknowledgeStep(s: State, row: number, r: StepRequestReader, flags: number): Acknowledged | undefined {
+function acknowledgeCommit(s: State, row: number, r: CommitRequestReader, flags: number): Acknowledged | undefined {
   const { freeBytes } = s;
   s.freeBytes = Infinity;
   const acknowledged = acknowledge(s, row, r, flags);
@@ -136,10 +136,10 @@ function acknowledgeStep(s: State, row: number, r: StepRequestReader, flags: num
 }
 
 /**
- * Renews the lease of a step with `keep`, and returns the job's state. A budget may have held or cancelled the job, and
+ * Renews the lease of a commit with `keep`, and returns the job's state. A budget may have held or cancelled the job, and
  * a new job of its sequence may have cancelled it.
  */
-function keep(s: State, row: number, r: StepRequestReader): string {
+function keep(s: State, row: number, r: CommitRequestReader): string {
   const news = progressIn(r);
   renewLease(s, row, r.buf, news, s.jobs.leaseMs(row));
   recordHeartbeat(s, row);
@@ -155,6 +155,6 @@ function progressIn({
   checkpointJsonEnd,
   usageStart,
   usageEnd,
-}: StepRequestReader): ProgressReport {
+}: CommitRequestReader): ProgressReport {
   return { progressJsonStart: 0, progressJsonEnd: 0, checkpointJsonStart, checkpointJsonEnd, usageStart, usageEnd };
 }
