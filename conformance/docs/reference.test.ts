@@ -59,7 +59,7 @@ test("the command line's reference is up to date", async () => {
 
 test("the reference of the server's configuration is up to date", () => {
   const rows = serverFlags
-    .filter(({ ignored }) => ignored === undefined)
+    .filter(({ ignored, hidden }) => ignored === undefined && !hidden)
     .map((flag) => [
       `${code(`--${flag.name}`)} ${code(environmentName(flag))}`,
       flag.default === "" ? "none" : code(flag.default),

@@ -19,6 +19,8 @@ export interface ServerFlag {
   oneOf?: readonly string[];
   /** Set for flags that are accepted only for compatibility. The text is logged once at start if the flag is given. */
   ignored?: string;
+  /** Leaves the flag out of the help and the reference. Set it if only tests or scripts for Corvo 0.3 use the flag. */
+  hidden?: boolean;
 }
 
 export function environmentName(flag: ServerFlag): string {

@@ -79,10 +79,11 @@ export const serverFlags: readonly ServerFlag[] = [
     min: 1,
     max: 1_000_000_000,
     description:
-      "Minimum number of log entries between two snapshots, unless the entries have eight times the size in --snapshot-log-min. Snapshots keep restarts fast and let Corvo delete old log files. If you set this flag and leave --snapshot-log-min unset, Corvo takes a snapshot after this many entries, whatever their size.",
+      "Number of log entries after which Corvo writes a snapshot. Snapshots keep restarts fast and let Corvo delete old log files. If you leave this flag unset, Corvo also considers the size of the entries, so that it does not write large snapshots too often. Entries that total 64MiB can cause an earlier snapshot.",
   },
   {
     name: "snapshot-log-min",
+    hidden: true,
     kind: "bytes",
     default: "8MiB",
     min: 0,
@@ -98,12 +99,14 @@ export const serverFlags: readonly ServerFlag[] = [
   },
   {
     name: "sqlite-mirror",
+    hidden: true,
     kind: "bool",
     default: "true",
     description: "Another name for --read-view.",
   },
   {
     name: "log-segment-size",
+    hidden: true,
     kind: "bytes",
     default: "24MiB",
     min: 65_536,
@@ -113,6 +116,7 @@ export const serverFlags: readonly ServerFlag[] = [
   },
   {
     name: "archive-reserve",
+    hidden: true,
     kind: "bytes",
     default: "16MiB",
     min: 65_536,
@@ -309,6 +313,7 @@ export const serverFlags: readonly ServerFlag[] = [
   ...clusterFlags,
   {
     name: "apply-multi-mode",
+    hidden: true,
     kind: "text",
     default: "grouped",
     description:

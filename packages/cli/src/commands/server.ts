@@ -76,7 +76,7 @@ function printHelp(session: Session, flags: readonly ServerFlag[]): void {
     `--${flag.name}${flag.kind === "bool" ? "" : ` <${flag.kind}>`}`,
     `${flag.description}${flag.default === "" ? "" : ` (default: ${flag.default})`}${flag.ignored ? ` Ignored, because ${flag.ignored}.` : ""}`,
   ];
-  const rows = [config, ...flags.filter((flag) => !flag.ignored).map(row)];
+  const rows = [config, ...flags.filter((flag) => !flag.ignored && !flag.hidden).map(row)];
   const ignored = flags.filter((flag) => flag.ignored).map(row);
   const left = Math.max(...[...rows, ...ignored].map(([name]) => name.length)) + 4;
   const print = ([name, description]: Row): void =>
