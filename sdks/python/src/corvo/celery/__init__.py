@@ -13,6 +13,8 @@ or from the URL, as in `corvo://:KEY@localhost:8080`. `broker_transport_options`
   set `priority_steps`, and otherwise `"rabbitmq"`.
 - `queue_order_strategy`: With `"priority"`, a worker serves a queue only when the queues before it are empty.
   Default: `"round_robin"`.
+
+A misspelling of one of these raises `ImproperlyConfigured`. Another broker's option is ignored with a warning.
 """
 
 from typing import Any

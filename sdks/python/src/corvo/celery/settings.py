@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import logging
 import os
 from dataclasses import dataclass, field
+from difflib import get_close_matches
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -12,6 +14,13 @@ from urllib.parse import unquote, urlsplit
 from celery.exceptions import ImproperlyConfigured
 
 import corvo
+
+_OWN_OPTIONS = ("lease", "timeout", "namespace", "priority_order", "priority_steps", "queue_order_strategy")
+_KOMBU_OPTIONS = frozenset(
+    {"max_retries", "interval_start", "interval_step", "interval_max", "connect_retries_timeout", "retry_errors"}
+    | {"errback", "callback", "on_revive", "body_encoding", "deadletter_queue"}
+)
+"""kombu applies these options with every broker. It also copies a task's `retry_policy` into the transport options."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,9 +56,7 @@ def settings_of(connection: Any) -> Settings:
             "Invalid broker URL: write it as corvo://HOST:PORT or corvos://HOST:PORT, without a database number or a "
             "query, and separate the nodes of a cluster with semicolons."
         )
-    # Other brokers' options are tolerated so that you can switch back, but these two keep applications apart.
-    if name := next((name for name in ("global_keyprefix", "queue_name_prefix") if options.get(name)), None):
-        raise ImproperlyConfigured(f"Corvo does not support the transport option {name}. Use namespace instead.")
+    _check_names(options)
     if connection.ssl and any(url.scheme == "corvo" for url in urls):
         raise ImproperlyConfigured("broker_use_ssl is set, so the broker URL must start with corvos://.")
     files = connection.ssl if isinstance(connection.ssl, dict) else {}
@@ -68,6 +75,26 @@ def settings_of(connection: Any) -> Settings:
         timeout=_seconds(options, "timeout", 10, least=0.001),
         is_zero_highest=_choice(options, "priority_order", *orders) == "redis",
         has_strict_order=_choice(options, "queue_order_strategy", "round_robin", "sorted", "priority") == "priority",
+    )
+
+
+def _check_names(options: dict[str, Any]) -> None:
+    """Rejects a misspelled option. Other brokers' options only cause a warning, so that you can switch back."""
+    for name, value in options.items():
+        if name in _OWN_OPTIONS or name in _KOMBU_OPTIONS:
+            continue
+        # These two keep applications apart, so ignoring them would mix the applications' tasks.
+        if name in ("global_keyprefix", "queue_name_prefix") and value:
+            raise ImproperlyConfigured(f"Corvo does not support the transport option {name}. Use namespace instead.")
+        if meant := get_close_matches(str(name).lower(), _OWN_OPTIONS, n=1, cutoff=0.8):
+            raise ImproperlyConfigured(f"Unknown transport option {name!r}. Did you mean {meant[0]!r}?")
+        _warn_once(name)
+
+
+@cache
+def _warn_once(name: str) -> None:
+    logging.getLogger("corvo").warning(
+        "The transport option %r has no effect with Corvo, whose options are %s.", name, ", ".join(_OWN_OPTIONS)
     )
 
 
