@@ -41,7 +41,7 @@ try {
   const python = snippet(`
 for job in await client.jobs(["${lost}", "${kept}"], on_damaged=print): print(job.id)
 try:
-    async for job in client.search.jobs(corvo.JobFilter(payload_contains="order")): print(job.id)
+    async for job in client.search.jobs(corvo.admin.JobFilter(payload_contains="order")): print(job.id)
 except corvo.CorvoError as error: print(error)
 `);
   expect(await printedIds(here, `${folder}/bin/python`, "-c", pythonProgram(python))).toEqual(expected);

@@ -2,7 +2,15 @@
 
 import griffe
 
-PUBLIC_MODULES = ["corvo", "corvo.celery", "corvo.django", "corvo.outbox", "corvo.pydantic_ai", "corvo.testing"]
+PUBLIC_MODULES = [
+    "corvo",
+    "corvo.admin",
+    "corvo.celery",
+    "corvo.django",
+    "corvo.outbox",
+    "corvo.pydantic_ai",
+    "corvo.testing",
+]
 
 
 def describe(member, indent=""):

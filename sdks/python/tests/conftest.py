@@ -46,7 +46,9 @@ def app_key(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> 
             created = admin.access.create_key("app", role="app")
             for permission in getattr(request, "param", []):
                 resource, action = permission.split(":")
-                admin.access.set_role(f"{resource}-{action}", [corvo.Permission(resource=resource, actions=[action])])
+                admin.access.set_role(
+                    f"{resource}-{action}", [corvo.admin.Permission(resource=resource, actions=[action])]
+                )
                 admin.access.assign_role(created.key_hash, f"{resource}-{action}")
         monkeypatch.setenv("CORVO_API_KEY", created.key)
         monkeypatch.setenv("CORVO_SERVER", server.url)

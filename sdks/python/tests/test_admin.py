@@ -102,7 +102,7 @@ def test_roles_of_a_key_and_the_audit_log() -> None:
         with corvo.connect_sync(server.url, api_key=key.key) as client:
             client.access.set_role("reader", {"jobs": ["read"]})
             (role,) = client.access.roles()
-            assert role.permissions == [corvo.Permission("jobs", ["read"])]
+            assert role.permissions == [corvo.admin.Permission("jobs", ["read"])]
             client.access.set_role("reader", role.permissions)
             client.access.assign_role(key.key_hash, "reader")
             assert client.access.key_roles(key.key_hash) == ["reader"]
@@ -150,23 +150,23 @@ async def test_bulk_with_an_empty_condition_or_a_wrong_count_changes_nothing(cli
     added = await client.enqueue(queue, 1)
     search = client.search
     for name, empty in {
-        "queue": corvo.JobFilter(queue="", state=["pending"]),
-        "state": corvo.JobFilter(queue=queue, state=[]),
-        "tags": corvo.JobFilter(queue=queue, tags={}),
+        "queue": corvo.admin.JobFilter(queue="", state=["pending"]),
+        "state": corvo.admin.JobFilter(queue=queue, state=[]),
+        "tags": corvo.admin.JobFilter(queue=queue, tags={}),
     }.items():
         with pytest.raises(ValueError, match=f"{name} is empty"):
             await search.bulk("cancel", empty)
     with pytest.raises(ValueError, match=r"namespace .* is empty"):
         corvo.connect(namespace="")
-    jobs = corvo.JobFilter(queue=queue)
+    jobs = corvo.admin.JobFilter(queue=queue)
     preview = await search.preview("cancel", jobs)
-    selections: list[corvo.JobFilter | list[str] | corvo.BulkPreview] = [jobs, [added.id], preview]
+    selections: list[corvo.admin.JobFilter | list[str] | corvo.admin.BulkPreview] = [jobs, [added.id], preview]
     for count in (0, 2):
         for which in selections:
             with pytest.raises(corvo.WrongStateError) as raised:
                 await search.bulk("cancel", which, expected_count=count)
             assert (raised.value.reason, raised.value.code) == ("SCOPE_CHANGED", "failed_precondition")
-    assert (await search.bulk("cancel", corvo.JobFilter(queue=f"{queue}.unused"), expected_count=0)).affected == 0
+    assert (await search.bulk("cancel", corvo.admin.JobFilter(queue=f"{queue}.unused"), expected_count=0)).affected == 0
     assert (await search.bulk("cancel", jobs, expected_count=1)).affected == 1
 
 
@@ -179,8 +179,8 @@ async def test_invalid_arguments_are_rejected_by_name(client: corvo.Client, queu
         (untyped.set_depth_limit(queue, None), "max must be a whole number from 0"),
         (untyped.set_priority("job", "hgh"), "priority must be one of"),
         (untyped.search.bulk("change_priority", ["job"], priority="hgh"), "priority must be one of"),
-        (untyped.search.bulk("hold", {"queue": queue}), "corvo.JobFilter"),
-        (untyped.search.page(corvo.JobFilter(state=[unknown_state])), "state must be one of"),
+        (untyped.search.bulk("hold", {"queue": queue}), "corvo.admin.JobFilter"),
+        (untyped.search.page(corvo.admin.JobFilter(state=[unknown_state])), "state must be one of"),
         (untyped.webhooks.set("https://h.example", events=["daed"]), "events must be one of"),
     ):
         with pytest.raises((ValueError, TypeError), match=message):

@@ -7,7 +7,7 @@ import pytest
 from watching import until
 
 import corvo
-from corvo.types_gen import JobFilter
+from corvo.admin import JobFilter
 
 
 async def test_options_reach_the_job(client: corvo.Client, queue: str) -> None:

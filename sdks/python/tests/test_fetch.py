@@ -142,7 +142,7 @@ async def test_jobs_with_a_group_need_free_slots_and_are_acknowledged_together(
     client: corvo.Client, queue: str
 ) -> None:
     await client.enqueue_many(corvo.add(queue, n, flow=corvo.Flow(group="a")) for n in range(3))
-    jobs = await client.fetch([queue], count=3, free_slots=2)
-    assert [job.start_now for job in jobs] == [True, True]
+    jobs = await client._fetch([queue], count=3, lease=60, wait=20, worker_id="", hostname="", free_slots=2)
+    assert [job._start_now for job in jobs] == [True, True]
     await client.cancel(jobs[0].id)
-    assert (await client.ack_many(jobs), await client.ack_many([])) == ([False, True], [])
+    assert (await client._ack_many(jobs), await client._ack_many([])) == ([False, True], [])

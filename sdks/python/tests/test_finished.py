@@ -38,7 +38,7 @@ def streams(monkeypatch: pytest.MonkeyPatch) -> list[str]:
 def before_the_stream(monkeypatch: pytest.MonkeyPatch, act: Callable[[], object]) -> None:
     events = JobCalls.events
 
-    async def later(calls: JobCalls, **options: Any) -> corvo.EventPage:
+    async def later(calls: JobCalls, **options: Any) -> corvo.admin.EventPage:
         act()
         return await events(calls, **options)
 

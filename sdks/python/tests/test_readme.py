@@ -51,7 +51,7 @@ async def test_the_flow_control_of_the_readme(app_key: None) -> None:
         names: dict[str, Any] = {"corvo": corvo, "dataclass": dataclass, "client": client, "ask_model": ask_model}
         await eval(compile(code, "README.md", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT, dont_inherit=True), names)
         async with corvo.Worker(client, [names["summarize"]]):
-            [job] = [one async for one in client.search.jobs(corvo.JobFilter(queue="summarize"))]
+            [job] = [one async for one in client.search.jobs(corvo.admin.JobFilter(queue="summarize"))]
             assert (await client.finished(job.id)).result == "short"
 
 

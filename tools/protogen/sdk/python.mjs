@@ -13,6 +13,11 @@ const converterName = (verb, { name }) => `${verb}_${name.replace(/(?<=.)[A-Z]/g
 /** These types are also options of a job, so flow.py defines them by hand. */
 const flowTypes = ["Flow", "LimitUse", "Sequence"];
 
+/** Applications use these types to enqueue and run jobs, so `__init__.py` exports them. The rest are in `corvo.admin`. */
+const applicationTypes =
+  `AgentPosition Artifact Backoff BatchCounts CancelStatus CatchUp Event EventType HoldInfo HoldKind
+  JobBatch JobError JobInfo JobState Overlap Priority SequenceMode StepKind StepState`.split(/\s+/);
+
 /** The text that `str()` returns for the types that users are likely to print. */
 const descriptions = {
   Explanation: 'f"job {self.job_id} of {self.queue!r} is {self.state}: {self.summary}"',
@@ -77,12 +82,18 @@ export function pythonFiles(model) {
         ]),
     ];
   };
+  const adminNames = names.filter((name) => !applicationTypes.includes(name)).sort();
   return {
+    "sdks/python/src/corvo/admin.py": [
+      '"""The types of the calls that search jobs and manage queues, schedules, limits, access and the server."""\n',
+      "from .admin_calls import CallerIdentity",
+      `from .types_gen import (\n${adminNames.map((name) => `    ${name},\n`).join("")})`,
+      `\n__all__ = [\n${["CallerIdentity", ...adminNames].map((name) => `    "${name}",\n`).join("")}]`,
+    ],
     "sdks/python/src/corvo/types_gen.py": [
-      '"""The types of the administrative calls, with their converters."""\n',
+      '"""The generated types, with their converters. Import them from `corvo` or `corvo.admin`."""\n',
       imports,
-      `\n__all__ = [\n${names.map((name) => `    "${name}",\n`).join("")}]\n`,
-      'Result = TypeVar("Result", default=Any)\n',
+      '\nResult = TypeVar("Result", default=Any)\n',
       model.wordTypes.map((type) => [
         `${type.name} = Literal[${type.words.map((word) => `"${word}"`).join(", ")}]`,
         doc(type, ""),

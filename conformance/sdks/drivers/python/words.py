@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Any
 
 import corvo
-from corvo.types_gen import JobFilter
+from corvo.admin import JobFilter
 
 
 def snake(name: str) -> str:
@@ -176,7 +176,7 @@ def view(info: Any) -> dict[str, Any]:
             found[name] = getattr(info, name, None)
         elif field.name in ("backoff_base", "backoff_max", "time_limit", "max_delay", "period", "ageing"):
             found[f"{camel(field.name)}Ms"] = value and round(value * 1000)
-        elif isinstance(info, corvo.Retention) and field.name != "max_bytes":
+        elif isinstance(info, corvo.admin.Retention) and field.name != "max_bytes":
             found[f"{field.name}Ms"] = value and round(value * 1000)
         elif field.name == "limits" and isinstance(info, corvo.Flow):
             found["limits"] = [{"name": name, **view(use)} for name, use in value.items()]

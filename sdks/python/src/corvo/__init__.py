@@ -5,10 +5,11 @@ async def resize(task: Resize) -> str: ...
 
 async with corvo.connect() as client, corvo.Worker(client, [resize]):
     print(await client.call(resize, Resize("cat.png", 64)))
+
+The types of the administrative calls, such as `JobFilter` and `QueueInfo`, are in `corvo.admin`.
 """
 
-from . import outbox as outbox
-from .admin import CallerIdentity as CallerIdentity
+from . import admin as admin, outbox as outbox
 from .attempt import AroundJob as AroundJob, Middleware as Middleware
 from .client import Client as Client, connect as connect
 from .connection import SDK_VERSION
@@ -87,7 +88,27 @@ from .steps.results import Approval as Approval, Winner as Winner
 from .steps.step_run import StepRun as StepRun, UndoRun as UndoRun
 from .steps.sync_calls import SyncChild as SyncChild
 from .sync_client import SyncClient as SyncClient, connect_sync as connect_sync
-from .types_gen import *
+from .types_gen import (
+    AgentPosition as AgentPosition,
+    Artifact as Artifact,
+    Backoff as Backoff,
+    BatchCounts as BatchCounts,
+    CancelStatus as CancelStatus,
+    CatchUp as CatchUp,
+    Event as Event,
+    EventType as EventType,
+    HoldInfo as HoldInfo,
+    HoldKind as HoldKind,
+    JobBatch as JobBatch,
+    JobError as JobError,
+    JobInfo as JobInfo,
+    JobState as JobState,
+    Overlap as Overlap,
+    Priority as Priority,
+    SequenceMode as SequenceMode,
+    StepKind as StepKind,
+    StepState as StepState,
+)
 from .work_calls import (
     Acked as Acked,
     Committed as Committed,

@@ -10,7 +10,7 @@ from typing import Any, Literal, Self, Unpack, get_args, overload
 
 from typing_extensions import TypeVar
 
-from .admin import Access, Batches, Budgets
+from .admin_calls import Access, Batches, Budgets
 from .connection import Connection
 from .conversions import Duration, one_of, seconds, whole
 from .endpoint import DEFAULT_URL

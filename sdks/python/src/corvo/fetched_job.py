@@ -92,7 +92,7 @@ class FetchedJob(Generic[In]):
         return decode_flow(self._message.flow) if self._message.HasField("flow") else None
 
     @property
-    def start_now(self) -> bool:
+    def _start_now(self) -> bool:
         """Whether the job must not wait for a free slot, because it has limits, a group or a time limit."""
         return bool(self._message.start_now)
 

@@ -82,7 +82,7 @@ class _Run:
     def unreached(self, base: str) -> str | None:
         """Returns the next step name for a base name if it has a record that this replay has not reached yet."""
         name = self.name(base, take=False)
-        return name if self.job and self.job.has_step(name) else None
+        return name if self.job and _has_step(self.job, name) else None
 
     def end_turn(self) -> None:
         """Fails if this replay has skipped a recorded call or question, which the model would then ask for again."""
@@ -196,13 +196,13 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         if self.in_durable_context and ctx.tool_manager:
             ctx.tool_manager.toolset.visit_and_replace(_require_recording)
         step = _running_step()
-        if self._reserve_usd and step and not step.reserve_usd:
+        if self._reserve_usd and step and not step._reserve_usd:
             remedy = 'Give that step its own reserve_usd. For a tool, that is metadata={"corvo": {"reserve_usd": 1}}.'
             raise corvo.Discard(f'An agent inside the step "{step.name}" cannot reserve money by itself. {remedy}')
         outer = _roots.setdefault(step, _Run()) if step else _Run()
         needed_usd = max(self._reserve_usd, 2 * _ROUNDING_USD)  # A call without a reservation needs something too.
-        if step and step.reserve_usd and outer.used_usd + needed_usd > step.reserve_usd + _ROUNDING_USD:
-            problem = f'The agents inside the step "{step.name}" have used up its ${step.reserve_usd:g}.'
+        if step and step._reserve_usd and outer.used_usd + needed_usd > step._reserve_usd + _ROUNDING_USD:
+            problem = f'The agents inside the step "{step.name}" have used up its ${step._reserve_usd:g}.'
             raise corvo.Discard(f"{problem} Raise that step's reserve_usd.")
         outer.used_usd += self._reserve_usd
         try:
@@ -266,7 +266,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             stack.callback(_is_in_tool.reset, _is_in_tool.set(True))
             if step := _running_step():  # The whole agent runs inside a step, but each call needs its own key.
                 name = _roots.setdefault(step, _Run()).name(f"{ctx.run_step}:{call.tool_name}:{call.tool_call_id}")
-                stack.enter_context(step.subkey(hashlib.sha256(name.encode()).hexdigest()[:16]))
+                stack.enter_context(step._with_subkey(hashlib.sha256(name.encode()).hexdigest()[:16]))
             return await super().wrap_tool_execute(ctx, call=call, tool_def=tool_def, args=args, handler=handler)
 
     async def before_tool_execute(
@@ -398,6 +398,11 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
         return result
 
 
+def _has_step(job: corvo.Job[Any, Any], name: str) -> bool:
+    """Whether the job has a record of this step, finished or not. The answer can differ in a replay."""
+    return job._context.start().has_step(name)
+
+
 def _job() -> corvo.Job[Any, Any]:
     job = _current_run.get().job
     assert job
@@ -444,7 +449,7 @@ def _require_approved_arguments(tool: str, call_id: str, arguments: Mapping[str,
 def _reject_late_call(run: _Run, step: corvo.StepRun) -> None:
     """Keeps a deploy from running a call that the earlier code had refused, for example for invalid arguments."""
     is_repeated_on_purpose = "." in step.key.split("/")[1]
-    if _job().has_step(run.name(f"model:{run.model_calls + 1}", take=False)) and not is_repeated_on_purpose:
+    if _has_step(_job(), run.name(f"model:{run.model_calls + 1}", take=False)) and not is_repeated_on_purpose:
         raise errors.UserError(
             f'STEP_CHANGED: step "{step.name}" is a tool call that did not run before, and the model has already '
             "continued without it. Restore the earlier tools until this job has finished."

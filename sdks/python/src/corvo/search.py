@@ -104,7 +104,7 @@ class Search(SearchBase):
                 their steps first.
         """
         if isinstance(which, Mapping):
-            raise TypeError('which must not be a dict; write a filter as corvo.JobFilter(queue="emails")')
+            raise TypeError('which must not be a dict; write a filter as corvo.admin.JobFilter(queue="emails")')
         if expected_count is not None and whole("expected_count", expected_count, 0, 2**31 - 1) == 0:
             # The server takes 0 for no check. The preview also keeps jobs that start to match later unchanged.
             which = await self.preview(action, which) if isinstance(which, JobFilter) else which

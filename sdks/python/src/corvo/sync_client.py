@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequen
 from functools import cached_property, update_wrapper
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
 
-from .admin import Access, Batches, Budgets
+from .admin_calls import Access, Batches, Budgets
 from .calls_gen import (
     SyncAccessBase,
     SyncBatchesBase,
@@ -235,8 +235,9 @@ class SyncClient(SyncClientBase):
     enqueue_batch = blocking(Client.enqueue_batch)
     subscribe = iterating(Client.subscribe)
     fetch = blocking(Client.fetch)
+    _fetch = blocking(Client._fetch)
     ack = blocking(Client.ack)
-    ack_many = blocking(Client.ack_many)
+    _ack_many = blocking(Client._ack_many)
     fail = blocking(Client.fail)
     release = blocking(Client.release)
     commit = blocking(Client.commit)

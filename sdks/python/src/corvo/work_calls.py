@@ -136,7 +136,6 @@ class WorkCalls(EnqueueCalls):
         wait: Duration = 20,
         worker_id: str = "",
         hostname: str = "",
-        free_slots: int | None = None,
     ) -> list[FetchedJob[Any]]:
         """Leases jobs, for applications that do not use `Worker`. Returns an empty list if no job arrives in time.
 
@@ -148,8 +147,24 @@ class WorkCalls(EnqueueCalls):
             lease: How long the jobs are reserved for you unless you send a heartbeat, 1 to 86,400 seconds.
             wait: How long to wait if no job is available, 0 to 60 seconds.
             worker_id, hostname: The names that the dashboard shows for this worker, each at most 255 bytes.
-            free_slots: How many of the jobs you can start at once. Start those first. Beyond that number, you get only
-                jobs that may wait, and so none with limits or a group. With 0, the call does not wait. Default: all.
+        """
+        return await self._fetch(queues, count=count, lease=lease, wait=wait, worker_id=worker_id, hostname=hostname)
+
+    async def _fetch(
+        self,
+        queues: Sequence[str | JobDefinition[Any, Any]],
+        *,
+        count: int,
+        lease: Duration,
+        wait: Duration,
+        worker_id: str,
+        hostname: str,
+        free_slots: int | None = None,
+    ) -> list[FetchedJob[Any]]:
+        """Leases jobs as `fetch` does, and lets the Celery transport fetch ahead.
+
+        `free_slots` is the number of jobs that can start at once. The jobs beyond that number may wait, so they have
+        no limits and no group. With 0, the call does not wait.
         """
         request = pb.LifecycleStreamRequest(
             queues=[queue_of(queue) for queue in queues],
@@ -216,7 +231,7 @@ class WorkCalls(EnqueueCalls):
         answer = await self._connection.call(request, pb.AckResponse)
         return Acked(answer.state or "completed", answer.hold_reason or None)
 
-    async def ack_many(self, jobs: Sequence[FetchedJob[Any]], *, request_id: str | None = None) -> list[bool]:
+    async def _ack_many(self, jobs: Sequence[FetchedJob[Any]], *, request_id: str | None = None) -> list[bool]:
         """Completes up to 10,000 jobs from `fetch` in one request, without results.
 
         Returns:

@@ -62,7 +62,7 @@ class Shop:
             yield worker
 
     def jobs(self, result: Any) -> list[corvo.JobInfo]:
-        found = self.client.search.jobs(corvo.JobFilter(tags={"task_id": str(result.id)}))
+        found = self.client.search.jobs(corvo.admin.JobFilter(tags={"task_id": str(result.id)}))
         return [self.client.job(one.id) for one in found][::-1]
 
     def ended(self, result: Any) -> corvo.JobInfo:
@@ -334,7 +334,7 @@ async def test_a_revocation_outlives_the_workers_and_fails_the_tasks_chord(open_
     shop = open_shop(broker_transport_options={"lease": LEASE})
     delayed, pending = shop.add.apply_async((1, 1), countdown=3600), shop.add.s(2, 2)
     chord([pending], shop.total.s().on_error(shop.report.s())).apply_async(interval=0.1)
-    [header] = shop.client.search.jobs(corvo.JobFilter(queue=shop.queue, state=["pending"], tags={"task": "add"}))
+    [header] = shop.client.search.jobs(corvo.admin.JobFilter(queue=shop.queue, state=["pending"], tags={"task": "add"}))
     shop.app.control.revoke([delayed.id, shop.client.job(header.id).tags["task_id"]])
     assert shop.jobs(delayed)[0].state == "cancelled"
     async with shop.worker("--without-mingle") as worker:
@@ -395,7 +395,7 @@ async def test_tasks_run_with_a_worker_key_and_remote_control_needs_the_document
     try:
         admin = corvo.connect_sync(server.url, api_key=password)
         plain, full, app = (admin.access.create_key(name, role=name.rstrip("2")) for name in ("worker", "app2", "app"))
-        admin.access.set_role("celery", [corvo.Permission(resource="queues", actions=["delete"])])
+        admin.access.set_role("celery", [corvo.admin.Permission(resource="queues", actions=["delete"])])
         admin.access.assign_role(full.key_hash, "celery")
         shop = open_shop(server.url)
         sender = create_app(**{**shop.options, "broker": shop.options["broker"].replace("//", f"//:{app.key}@")})
@@ -424,7 +424,7 @@ async def test_the_example_works_as_its_readme_says(server: RealServer) -> None:
         await worker.prints("Sent INV-1 to ada@example.com")
         with corvo.connect_sync(server.url) as client:
             await worker.prints("raised unexpected")
-            [found] = client.search.jobs(corvo.JobFilter(queue="celery", payload_contains="'number': 'INV-2'"))
+            [found] = client.search.jobs(corvo.admin.JobFilter(queue="celery", payload_contains="'number': 'INV-2'"))
             assert error_of(client.finished(found.id, timeout=60)) == "ValueError: 'grace' is not an email address"
 
 
@@ -504,11 +504,22 @@ def test_priorities_and_bodies_arrive_as_they_were_sent(open_shop: Any, options:
         ("", {"timeout": "x"}),
         ("", {"global_keyprefix": "staging"}),
         ("", {"priority_order": "up"}),
+        ("", {"namspace": "staging"}),
+        ("", {"LEASE": 10}),
+        ("", {"timeuot": 10}),
     ],
 )
 def test_invalid_settings_are_rejected(open_shop: Any, url: str, options: dict[str, Any]) -> None:
     with pytest.raises(ImproperlyConfigured):
         Connection(open_shop().options["broker"] + url, transport_options=options).connect()
+
+
+def test_other_brokers_options_cause_one_warning_each(caplog: pytest.LogCaptureFixture) -> None:
+    foreign = ["visibility_timeout", "socket_timeout", "read_timeout", "master_name", "region", "confirm_publish"]
+    options = dict.fromkeys([*foreign, "max_retries", "interval_step"], 1) | {"lease": 5, "priority_steps": [0]}
+    for _ in range(2):
+        assert Connection("corvo://localhost:1", transport_options=options).transport.settings.lease == 5
+    assert [message.split("'")[1] for message in caplog.messages] == foreign
 
 
 def test_abandoned_temporary_queues_are_deleted(monkeypatch: pytest.MonkeyPatch) -> None:

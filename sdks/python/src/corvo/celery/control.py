@@ -27,7 +27,7 @@ class Control(CeleryControl):
         if transport.driver_type == "corvo" and not destination:
             client = shared_client(transport.settings)
             for one in maybe_list(task_id):
-                for found in client.search.jobs(corvo.JobFilter(tags={"task_id": str(one)}, state=_UNFINISHED)):
+                for found in client.search.jobs(corvo.admin.JobFilter(tags={"task_id": str(one)}, state=_UNFINISHED)):
                     with suppress(corvo.WrongStateError, corvo.NotFoundError):  # The task has just finished.
                         _revoke_job(client, client.job(found.id))
         return replies

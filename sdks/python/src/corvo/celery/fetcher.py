@@ -110,7 +110,7 @@ class Fetcher:
     def fetch(self, queues: list[str], count: int, wait: float, free_slots: int | None = None) -> list[Delivery]:
         """Leases jobs, and starts to renew their leases."""
         worker = self.leases.worker if self.pool else None
-        jobs = self.leases.client.fetch(
+        jobs = self.leases.client._fetch(
             queues,
             count=count,
             lease=self.leases.settings.lease,
@@ -171,7 +171,7 @@ class Fetcher:
                 break
         for delivery in deliveries:
             job = delivery.job
-            if job.start_now:
+            if job._start_now:
                 self._prefetch_at = time.monotonic() + _PREFETCH_PAUSE_S
             if job.attempt == 1 and has_started(job.last_checkpoint):
                 self._forget_start(job)

@@ -120,7 +120,7 @@ class Leases:
             with self._changed:
                 ended = self._changed.wait_for(lambda: self._ended[:_ACKS_MAX])
             if jobs := [delivery.job for delivery, report in ended if not report]:
-                accepted = self._insist(partial(self.client.ack_many, jobs), jobs)
+                accepted = self._insist(partial(self.client._ack_many, jobs), jobs)
                 for job, is_accepted in zip(jobs, accepted or (), strict=False):
                     if not is_accepted and not job.queue.startswith(PREFIX):  # A temporary queue may be gone already.
                         log.warning("Could not complete %s, because it was cancelled or its lease had expired.", job)

@@ -169,20 +169,12 @@ class Steps:
             codec = codec_for(return_type(function) if returns is MISSING else returns, keeps_times=True)
             attempts = 0 if max_attempts is None else whole("max_attempts", max_attempts, 1, 1000)
             step = StepRun(self._context, name, None if timeout is None else seconds("timeout", timeout, 0.001))
-            step.reserve_usd = reserve_usd
+            step._reserve_usd = reserve_usd
         declared = Undo(self._checked(name, undo), codec, step._timeout) if undo else None
         record = await self._on_loop(
             execution.begin_run(step, self._caller, attempts, reserve_usd, uncancellable, declared)
         )
         return await self._decode(record or await self._run(execution, step, function, codec), codec)
-
-    def has_step(self, name: str) -> bool:
-        """Whether the job has a record of this step, finished or not. Do not await it.
-
-        The answer can differ in a replay, so use it only to detect that code has changed, and use `patched` to choose
-        between old and new code.
-        """
-        return self._context.start().has_step(name)
 
     async def sleep(self, name: str, duration: Duration) -> None:
         """Waits for a duration, counted from the first time that the job reached this step. It may be negative."""

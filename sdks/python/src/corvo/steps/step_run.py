@@ -36,12 +36,11 @@ class StepRun:
 
     Attributes:
         name: The step's name.
-        reserve_usd: The US dollars that the step has reserved in the job's budgets, or 0.
     """
 
     def __init__(self, context: StepContext, name: str, timeout: float | None = None) -> None:
         self.name = name
-        self.reserve_usd = 0.0
+        self._reserve_usd = 0.0
         self._key = context.key_of(name)
         self._context, self._timeout = context, timeout
         self._task: asyncio.Task[Any] | None = None
@@ -61,10 +60,10 @@ class StepRun:
         return key if step is self else self._key
 
     @contextmanager
-    def subkey(self, name: str) -> Iterator[None]:
+    def _with_subkey(self, name: str) -> Iterator[None]:
         """Appends `/<name>` to `key` for the code in a `with` block, including the tasks that it starts.
 
-        Use it if one step makes several calls that each read their idempotency key from `current_step()`.
+        The tools of a sub-agent run inside one step, and each reads its own idempotency key from `current_step()`.
         """
         token = _subkey.set((self, f"{self.key}/{name}"))
         try:

@@ -75,10 +75,6 @@ class SyncSteps:
             )
         )
 
-    def has_step(self, name: str) -> bool:
-        """Whether the job has a record of this step, finished or not. See `Job.has_step`."""
-        return self._context.start().has_step(name)
-
     def sleep(self, name: str, duration: Duration) -> None:
         """Waits for a duration, which counts from the first time that the job reached this step."""
         run(self._steps.sleep(name, duration))
