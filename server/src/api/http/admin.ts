@@ -24,7 +24,7 @@ import {
   restExtensions,
   serverTiming,
 } from "@corvo/transport";
-import { type Principal, principalOf, withAccessOfNow } from "../../auth/principal.js";
+import { type Principal, principalOf, withFrozenAccess } from "../../auth/principal.js";
 import { backupArchive } from "../../backup/backup.js";
 import { completeBackup } from "../../backup/complete-backup.js";
 import type { BackupDeps } from "../../backup/deps.js";
@@ -35,14 +35,15 @@ import { goroutines, type PprofPage, type Wait, waits } from "../../monitoring/p
 import { captureProfile, pprofCpu, pprofHeap } from "../../monitoring/profiling/profile.js";
 import { chosenNamespace } from "../../rpc/admin-caller.js";
 
+/** What the administrative HTTP routes need from the server. */
 export interface AdminHttp extends BackupDeps {
-  /** Authenticates callers. Receives the path of the method, as for RPC. */
+  /** Authenticates a caller. It receives the path of the equivalent RPC method. */
   authenticate: Authenticate | undefined;
-  /** Memory of bodies, shared with all other requests. */
+  /** The memory budget for request bodies, which all requests share. */
   budget: Budget;
-  /** Whether a caller who may read jobs may also read the complete archive. */
+  /** Reports whether a caller who may export jobs may also download the full backup. */
   maySaveAll(who: Principal | undefined): boolean;
-  /** What has delayed the event loop since the start. */
+  /** Returns the event loop delays and the garbage collection pauses since the server started. */
   waited(): { loop: readonly Wait[]; gc: readonly Wait[] };
   /** Counts a finished request. */
   ended(method: string, route: string, status: number, ms: number): void;
@@ -51,7 +52,8 @@ export interface AdminHttp extends BackupDeps {
   onError: OnError;
 }
 
-interface Request {
+/** The state of one request to an administrative route. */
+interface AdminRequest {
   req: NodeRequest;
   res: NodeResponse;
   query: URLSearchParams;
@@ -60,40 +62,41 @@ interface Request {
   who?: Principal;
   /** The access rule of the route. */
   access?: Access;
-  /** Aborted when the caller has left, or has lost access. */
+  /** This controller is aborted when the caller disconnects or loses access. */
   over: AbortController;
   /** Stops watching the caller's access. */
   unwatch?: () => void;
-  /** Why the caller may not have it any more. */
+  /** Returns the error to send if the caller has lost access since the request started. */
   lostAccess(): RpcError | undefined;
-  /** The data of the node were replaced. */
+  /** This is set once a restore has replaced the node's data. */
   restored?: true;
-  /** Jobs were enqueued, whatever the response is. */
+  /** This is set once an import has enqueued jobs, even if the request fails afterwards. */
   imported?: true;
 }
 
-interface Place {
+/** An administrative route: its HTTP method, the permission that it needs, and its handler. */
+interface AdminRoute {
   verb: "GET" | "POST";
-  /** Method of AdminService whose permission is needed. */
+  /** Returns the name of the `AdminService` method whose access rule applies to the request. */
   method(query: URLSearchParams): string;
-  /** Code for errors without their own code. */
+  /** The REST error code for errors that have no code of their own. */
   code: string;
-  serve(context: AdminHttp, call: Request, caller: Call): Promise<void>;
+  serve(context: AdminHttp, call: AdminRequest, caller: Call): Promise<void>;
 }
 
-/** A client that reads nothing for this time is disconnected, because a backup keeps old files. */
+/** A client that reads nothing for this long is disconnected, because a running backup keeps old files on disk. */
 const stalledMs = 60_000;
-/** Maximum size of one write. A slow client finishes it long before it counts as stalled. */
+/** The maximum size of one write. Even a slow client reads this much long before it counts as stalled. */
 const pieceBytesMax = 64 * 1024;
 
-/** A profile that is recorded during the request. */
+/** Creates a route that records a profile during the request and streams it to the caller. */
 function profile(
   make: (
-    call: Request,
+    call: AdminRequest,
     seconds: number,
     gone: (run: () => void) => void,
   ) => [type: string, name: string, pieces: AsyncGenerator<Uint8Array>],
-): Place {
+): AdminRoute {
   return {
     verb: "GET",
     method: () => "CaptureProfile",
@@ -111,8 +114,10 @@ const chromeProfile = profile((call, seconds, gone) => {
   return ["application/json", `corvo.${end}`, captureProfile(kind, seconds, gone)];
 });
 
-/** Data that are available at once: text with `?debug=1` or `2`, otherwise a profile. */
-const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): Place => ({
+/**
+ * Creates a pprof route whose data needs no recording. It sends text with `?debug=1` or `2`, and otherwise a profile.
+ */
+const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): AdminRoute => ({
   verb: "GET",
   method: () => "CaptureProfile",
   code: "PROFILE_ERROR",
@@ -124,7 +129,7 @@ const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): Place
       profile === undefined
         ? ["text/plain; charset=utf-8"]
         : ["application/octet-stream", "Content-Disposition", `attachment; filename="${name}.prof"`];
-    head(call, 200, ["Content-Type", ...type, "Content-Length", String(body.length)]).end(body);
+    sendHeaders(call, 200, ["Content-Type", ...type, "Content-Length", String(body.length)]).end(body);
   },
 });
 
@@ -136,7 +141,7 @@ block               event loop delays
 mutex               garbage collection pauses
 `;
 
-const places: Record<string, Place> = {
+const routes: Record<string, AdminRoute> = {
   "/api/v1/admin/backup": {
     verb: "GET",
     method: (query) => (query.get("format") === "archive" ? "Backup" : "ExportJobs"),
@@ -180,15 +185,15 @@ const places: Record<string, Place> = {
   "/debug/pprof/mutex": pprofPage("mutex", ({ waited }) => waits("mutex", waited().gc)),
 };
 
-/** Returns the handler of these routes. It returns false for any other path. */
+/** Returns the handler of the backup, restore and profile routes. The handler returns false for any other path. */
 export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeResponse) => boolean {
   return (req, res) => {
     const url = req.url ?? "/";
     const mark = url.indexOf("?");
     const path = mark < 0 ? url : url.slice(0, mark);
-    const place = Object.hasOwn(places, path) ? places[path] : undefined;
-    if (place === undefined || req.method === "OPTIONS") return false;
-    const call: Request = {
+    const route = Object.hasOwn(routes, path) ? routes[path] : undefined;
+    if (route === undefined || req.method === "OPTIONS") return false;
+    const call: AdminRequest = {
       req,
       res,
       query: new URLSearchParams(mark < 0 ? "" : url.slice(mark + 1)),
@@ -198,29 +203,31 @@ export function adminHttp(context: AdminHttp): (req: NodeRequest, res: NodeRespo
       lostAccess: () => call.who && context.guard.denial(call.who, call.access),
     };
     res.once("close", () =>
-      context.ended(place.verb, path, res.statusCode, context.clock.monotonicMs() - call.startMs),
+      context.ended(route.verb, path, res.statusCode, context.clock.monotonicMs() - call.startMs),
     );
     res.once("close", () => call.over.abort());
-    if (req.method !== place.verb) head(call, 405, ["Allow", `${place.verb}, OPTIONS`, "Content-Length", "0"]).end();
-    else serve(context, place, call).catch((cause: unknown) => refuse(context, place, call, cause));
+    if (req.method !== route.verb)
+      sendHeaders(call, 405, ["Allow", `${route.verb}, OPTIONS`, "Content-Length", "0"]).end();
+    else serve(context, route, call).catch((cause: unknown) => sendError(context, route, call, cause));
     return true;
   };
 }
 
-async function serve(context: AdminHttp, place: Place, call: Request): Promise<void> {
-  const who = await allow(context, call, place.verb, place.method(call.query));
+async function serve(context: AdminHttp, route: AdminRoute, call: AdminRequest): Promise<void> {
+  const who = await authorize(context, call, route.verb, route.method(call.query));
   call.who = principalOf(who);
   watch(context, call, who.method);
-  const recorded = withAccessOfNow(who); // the role in a record decides who may read it
+  // The audit record keeps the caller's current role, because that role decides who may read the record.
+  const recorded = withFrozenAccess(who);
   const audit = (status: number): void => {
-    // After a restore, the log has been closed. Dry runs change nothing.
-    if (place.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(recorded, status, call.startMs);
+    // A full restore gets no audit record here, because it has closed the log. A dry run changes nothing.
+    if (route.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(recorded, status, call.startMs);
   };
   try {
-    await place.serve(context, call, who);
+    await route.serve(context, call, who);
   } catch (cause) {
-    const { status } = restError(cause, { errorCode: place.code });
-    // An internal error may hide a change that happened.
+    const { status } = restError(cause, { errorCode: route.code });
+    // A failed request is audited too if it has imported jobs, or if an internal error may hide a change.
     if (call.imported || (status >= 500 && !callerLeft(cause))) audit(status);
     throw cause;
   } finally {
@@ -229,20 +236,21 @@ async function serve(context: AdminHttp, place: Place, call: Request): Promise<v
   audit(200);
 }
 
-/** Ends the call as soon as its caller may not call this method any more, also while it waits for that caller. */
-function watch({ guard }: AdminHttp, call: Request, method: DescMethod): void {
+/** Ends the request as soon as its caller loses access to `method`, even while the request waits for the client. */
+function watch({ guard }: AdminHttp, call: AdminRequest, method: DescMethod): void {
   call.access = accessOf(method, restExtensions);
   call.unwatch?.();
   if (call.who === undefined) return;
   call.unwatch = guard.watch(call.who, call.access, () => {
     call.over.abort();
-    if (call.res.headersSent) breakOff(call.res);
+    if (call.res.headersSent) abortResponse(call.res);
   });
 }
 
-async function allow(
+/** Checks that the caller may use the named `AdminService` method, and returns the request as a call of that method. */
+async function authorize(
   context: AdminHttp,
-  { req, over: { signal } }: Request,
+  { req, over: { signal } }: AdminRequest,
   verb: string,
   method: string,
 ): Promise<Call> {
@@ -275,10 +283,10 @@ async function allow(
 }
 
 /**
- * A complete backup replaces all data of the node. JSON jobs are added to it. After the response, new connections use
- * the restored data.
+ * Serves a restore. A full backup replaces all of the node's data, while a JSON export adds its jobs to that data.
+ * After the response, new connections use the restored data.
  */
-async function restore(context: AdminHttp, call: Request, caller: Call): Promise<void> {
+async function restore(context: AdminHttp, call: AdminRequest, caller: Call): Promise<void> {
   const { req } = call;
   const query = new RestoreQuery(call.query);
   const { validateOnly, state } = query;
@@ -291,9 +299,9 @@ async function restore(context: AdminHttp, call: Request, caller: Call): Promise
     received = await receiveBackup(context, req, caller, {
       jobsOnly: query.jobsOnly,
       hold,
-      mayImport: () => allow(context, call, "POST", "ImportJobs").then(() => query.assertFits("json")),
+      mayImport: () => authorize(context, call, "POST", "ImportJobs").then(() => query.assertFits("json")),
       async mayReplace() {
-        watch(context, call, (await allow(context, call, "POST", "Restore")).method);
+        watch(context, call, (await authorize(context, call, "POST", "Restore")).method);
         query.assertFits("archive");
       },
     });
@@ -331,11 +339,11 @@ async function restore(context: AdminHttp, call: Request, caller: Call): Promise
 }
 
 /**
- * Produces the first part before the head is sent, so that early errors have a status. Later errors break the
- * connection, and the file has no end record.
+ * Streams a download. The first piece is produced before the headers are sent, so that an early error gets an HTTP
+ * status. A later error breaks the connection, which leaves the file without its end record.
  */
 async function stream(
-  call: Request,
+  call: AdminRequest,
   type: string,
   name: string | undefined,
   pieces: AsyncGenerator<Uint8Array>,
@@ -345,7 +353,7 @@ async function stream(
     let piece = await pieces.next();
     assertAccess(call);
     const disposition = name === undefined ? [] : ["Content-Disposition", `attachment; filename="${name}"`];
-    head(call, 200, ["Content-Type", type, ...disposition]);
+    sendHeaders(call, 200, ["Content-Type", type, ...disposition]);
     for (; !piece.done; piece = await pieces.next()) {
       for (let at = 0; at < piece.value.length; at += pieceBytesMax) {
         if (res.destroyed || res.closed) return;
@@ -359,15 +367,16 @@ async function stream(
   }
 }
 
-function assertAccess(call: Request): void {
+function assertAccess(call: AdminRequest): void {
   const refusal = call.lostAccess();
   if (refusal !== undefined) throw refusal;
 }
 
 /** Resolves when the client has read enough, or has disconnected. A stalled client is disconnected. */
-async function drained({ res, clock }: Request): Promise<void> {
-  const over = new AbortController(); // also removes the listener of the event that did not occur
-  const cancelTimer = clock.after(stalledMs, () => breakOff(res));
+async function drained({ res, clock }: AdminRequest): Promise<void> {
+  // Aborting this controller removes the listener of whichever event did not occur.
+  const over = new AbortController();
+  const cancelTimer = clock.after(stalledMs, () => abortResponse(res));
   try {
     await Promise.race([once(res, "drain", over), once(res, "close", over)]);
   } finally {
@@ -376,32 +385,32 @@ async function drained({ res, clock }: Request): Promise<void> {
   }
 }
 
-/** Without an error, a stream of HTTP/2 would end as if the response were complete. */
-function breakOff(res: NodeResponse): void {
+/** Aborts a response. An HTTP/2 stream needs an error for that, or it would end as if the response were complete. */
+function abortResponse(res: NodeResponse): void {
   res.destroy("stream" in res ? new Error("the response is incomplete") : undefined);
 }
 
-/** The connection was closed during the request body. */
+/** Reports whether an error means that the client disconnected while it sent the request body. */
 function callerLeft(cause: unknown): boolean {
   return ["ECONNRESET", "ERR_STREAM_PREMATURE_CLOSE"].includes((cause as { code?: string }).code ?? "");
 }
 
-function refuse(context: AdminHttp, place: Place, call: Request, cause: unknown): void {
+function sendError(context: AdminHttp, route: AdminRoute, call: AdminRequest, cause: unknown): void {
   const { req, res } = call;
   if (!(cause instanceof RpcError) && !callerLeft(cause))
-    context.onError(cause, `${place.verb} ${req.url?.split("?")[0]}`, String(res.getHeader("x-request-id")));
-  if (res.headersSent || res.destroyed) return breakOff(res);
-  const e = restError(cause, { errorCode: place.code });
+    context.onError(cause, `${route.verb} ${req.url?.split("?")[0]}`, String(res.getHeader("x-request-id")));
+  if (res.headersSent || res.destroyed) return abortResponse(res);
+  const e = restError(cause, { errorCode: route.code });
   const body = Buffer.from(errorText(e));
-  head(call, e.status, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
+  sendHeaders(call, e.status, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
 }
 
-function json(call: Request, value: unknown): void {
+function json(call: AdminRequest, value: unknown): void {
   const body = Buffer.from(`${JSON.stringify(value)}\n`);
-  head(call, 200, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
+  sendHeaders(call, 200, ["Content-Type", "application/json", "Content-Length", String(body.length)]).end(body);
 }
 
-function head({ res, clock, startMs }: Request, status: number, headers: string[]): ServerResponse {
+function sendHeaders({ res, clock, startMs }: AdminRequest, status: number, headers: string[]): ServerResponse {
   const response = res as ServerResponse;
   response.writeHead(status, ["Server-Timing", serverTiming(clock.monotonicMs() - startMs), ...headers]);
   return response;

@@ -9,16 +9,19 @@ import { callIn } from "../../util/call-context.js";
 import { toRpcError } from "../../util/messages.js";
 import { readsEngine, reportsIndex } from "./log-index.js";
 
-const ofChanges = new FieldLimits();
-/** Reads wait, and a long list of short texts takes several times its counted bytes. No read needs so many items. */
-const ofReads = new FieldLimits(10_000);
+const writeLimits = new FieldLimits();
+/**
+ * Lists in reads have a lower limit. A read waits for its turn, and meanwhile a long list of short strings uses several
+ * times the memory that is counted for it.
+ */
+const readLimits = new FieldLimits(10_000);
 
 /** Rejects requests that are outside the limits that the protos set on their fields. */
 export const fieldLimits =
   (deps: RpcDeps): Interceptor =>
   (next) =>
   (request) => {
-    const limits = readsEngine(request.method) ? ofReads : ofChanges;
+    const limits = readsEngine(request.method) ? readLimits : writeLimits;
     const violation = request.stream ? undefined : limits.fault(request.method.input, request.message);
     if (violation === undefined) return next(request);
     if (reportsIndex(request.method)) setLogIndex(callIn(request.contextValues), deps.replica.engine.appliedIndex);
@@ -26,7 +29,7 @@ export const fieldLimits =
     throw new RpcError(code, reason, message, { ...more, restCode: restCodeOf(request.method) });
   };
 
-/** The code that REST reports for all errors of a method, if it has one. */
+/** Returns the code that the REST API reports for every error of a method, if the method has such a code. */
 function restCodeOf(method: DescMethod): string | undefined {
   return restBindings(method, restExtensions).find(({ rules }) => rules.errorCodeAlways)?.rules.errorCode;
 }
