@@ -72,7 +72,7 @@
     - schedules.run: { name: =s }
     - *hasBoth
 
-- name: a job that a step adds has its flow and time limit
+- name: a job that a commit adds has its flow and time limit
   steps:
     - make: { queue: =q, is: active }
       as: job

@@ -96,7 +96,7 @@
 
 # spec/jobs.md has no fences and no order for an ack. spec/codeq.md §8 has one for its results: the job exists, the caller
 # holds its lease, it is active, the content is right. A job that is not active has no holder (§4), so its state is the reason.
-- name: an unknown job comes before a step that has a result but keeps the job
+- name: an unknown job comes before a commit that has a result but keeps the job
   steps:
     - commit: { id: job_18000000000000000000000001, fence: "7", keep: true, result: 1 }
       fails: $unknownClaim
@@ -139,7 +139,7 @@
     - do: { verb: $verb, id: $job.id, fence: $job.fence, usage: { costUsd: 2 } }
       fails: WRONG_STATE
 
-- name: a stale fence comes before a job that a step cannot add
+- name: a stale fence comes before a job that a commit cannot add
   steps:
     - make: { queue: =q, is: active }
       as: job

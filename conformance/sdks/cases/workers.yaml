@@ -123,7 +123,7 @@
       gives: { costUsd: 0.5 }
     - finish: { run: $run.run, outcome: { return: 1 } }
 
-- name: a step of a handler adds jobs and ends the attempt
+- name: a commit of a handler adds jobs and ends the attempt
   steps:
     - work: { worker: =w, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1 }

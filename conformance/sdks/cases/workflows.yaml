@@ -159,7 +159,7 @@
     - fetch: { queues: [=q], count: 9, waitMs: 0 }
       gives: { jobs: [{ payload: 2 }] }
 
-- name: a step completes its job and adds others at once
+- name: a commit completes its job and adds others at once
   steps:
     - make: { queue: =q, is: active }
       as: job
@@ -173,7 +173,7 @@
     - job: { id: $pages.jobs.0.id }
       gives: { parentId: $job.id }
 
-- name: a step with one wrong job does nothing
+- name: a commit with one wrong job does nothing
   steps:
     - make: { queue: =q, is: active }
       as: job
@@ -184,7 +184,7 @@
     - fetch: { queues: [=pages], waitMs: 0 }
       gives: { jobs: [] }
 
-- name: a step can keep its job
+- name: a commit can keep its job
   steps:
     - make: { queue: =q, is: active }
       as: job
@@ -193,7 +193,7 @@
     - job: { id: $job.id }
       gives: { state: active, checkpoint: { page: 2 } }
 
-- name: a step with a request id adds its jobs once
+- name: a commit with a request id adds its jobs once
   steps:
     - make: { queue: =q, is: active }
       as: job

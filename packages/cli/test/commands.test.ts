@@ -19,6 +19,7 @@ test("server, bench and verify are loaded only when used and get their arguments
       ignored: "there are none",
     },
     { name: "log-level", kind: "text", default: "info", description: "debug, info, warn or error" },
+    { name: "archive-reserve", kind: "bytes", default: "16MiB", description: "reserved space", hidden: true },
   ] as const;
   const load: Surroundings["load"] = {
     server: async () => ({
@@ -43,6 +44,7 @@ test("server, bench and verify are loaded only when used and get their arguments
     err: "error: unknown flag --bnid\nhint:  did you mean --bind?   ·   corvo server --help\n",
   });
   expect((await corvo("server data", { load })).code).toBe(2);
+  expect((await corvo("server --help", { load })).out).not.toContain("archive-reserve");
   expect((await corvo("server --bind", { load })).err).toContain(
     "--bind needs a value\nhint:  for example --bind :8080",
   );

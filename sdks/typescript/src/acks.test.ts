@@ -41,7 +41,7 @@ test("a checkpoint of undefined replaces the one before it", async () => {
   const sent: string[] = [];
   const server = serving([leased(1)]);
   server.worker = {
-    step({ checkpointJson }) {
+    commit({ checkpointJson }) {
       sent.push(checkpointJson);
       return { state: "active" };
     },

@@ -187,7 +187,7 @@ test.each<[string, (context: JobContext) => unknown]>([
   ["ack", () => 1],
   ["fail", () => Promise.reject(new Error("no"))],
   ["release", () => outcome.snooze({ delayMs: 1 })],
-  ["step", ({ commit }) => commit({ keep: true }).then(() => commit({}))],
+  ["commit", ({ commit }) => commit({ keep: true }).then(() => commit({}))],
 ])("a charge is sent once, with the %s that finishes the attempt", async (call, finish) => {
   const sent: unknown[] = [];
   const reported = gate();
@@ -201,7 +201,7 @@ test.each<[string, (context: JobContext) => unknown]>([
   server.worker = {
     fail: (request) => record("fail", request, { status: "retrying" }),
     release: (request) => record("release", request, {}),
-    step: (request) => record("step", request, { state: request.keep ? "active" : "completed" }),
+    commit: (request) => record("commit", request, { state: request.keep ? "active" : "completed" }),
   };
   const { worker } = make(server);
   worker.handle("q", (_, context) => {

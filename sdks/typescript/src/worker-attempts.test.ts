@@ -136,11 +136,11 @@ test("an error that a handler's onError does not know goes to that of the worker
   expect(ends).toEqual([true]);
 });
 
-test("a handler goes on after the step that has acknowledged its job", async () => {
+test("a handler goes on after the commit that has acknowledged its job", async () => {
   const server = serving([leased(1)]);
   const asked = gate();
   server.worker = {
-    step: () => ({ state: "completed" }),
+    commit: () => ({ state: "completed" }),
     heartbeat({ jobs }) {
       if (!jobs.job_1) return {};
       setTimeout(asked.open, 20); // after the answer
