@@ -84,10 +84,10 @@ export const more: readonly CliRow[] = [
     ],
   },
   {
-    command: "job step <job-id>",
+    command: "job commit <job-id>",
     cases: [
       {
-        line: `job step {id} --result '{"n":1}' --job '{"queue":"{queue}.b"}'`,
+        line: `job commit {id} --result '{"n":1}' --job '{"queue":"{queue}.b"}'`,
         given: aFetchedJob,
         out: /^Job \{id\}: completed; added job_\S+\n$/,
       },

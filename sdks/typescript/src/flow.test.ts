@@ -127,7 +127,7 @@ const calls: Record<string, (client: CorvoClient, options: Pick<EnqueueOptions, 
   onFailure: (client, options) => client.enqueue("q", 1, { chain: chainOf({ job: "q" }, { job: "q", options }) }),
   "a batch's callback": (client, options) => client.enqueueBatch([{ job: "q", payload: 1 }], { job: "q", options }),
   "batches.create": (client, options) => client.batches.create({ job: "q", options }),
-  step: (client, options) => client.commit("j", { jobs: [{ job: "q", payload: 1, options }] }),
+  commit: (client, options) => client.commit("j", { jobs: [{ job: "q", payload: 1, options }] }),
   "schedules.put": (client, job) => client.schedules.put("n", "@daily", "q", 1, { job }),
   "a declared schedule": (client, options) =>
     new Worker(client, { scheduleSet: "app", signals: false })
@@ -187,7 +187,7 @@ test.each<[string, (context: JobContext) => unknown]>([
   ["ack", () => 1],
   ["fail", () => Promise.reject(new Error("no"))],
   ["release", () => outcome.snooze({ delayMs: 1 })],
-  ["step", ({ commit }) => commit({ keep: true }).then(() => commit({}))],
+  ["commit", ({ commit }) => commit({ keep: true }).then(() => commit({}))],
 ])("a charge is sent once, with the %s that finishes the attempt", async (call, finish) => {
   const sent: unknown[] = [];
   const reported = gate();
@@ -201,7 +201,7 @@ test.each<[string, (context: JobContext) => unknown]>([
   server.worker = {
     fail: (request) => record("fail", request, { status: "retrying" }),
     release: (request) => record("release", request, {}),
-    step: (request) => record("step", request, { state: request.keep ? "active" : "completed" }),
+    commit: (request) => record("commit", request, { state: request.keep ? "active" : "completed" }),
   };
   const { worker } = make(server);
   worker.handle("q", (_, context) => {
