@@ -4,7 +4,7 @@ go 1.24.0
 
 require (
 	connectrpc.com/connect v1.19.2
-	corvo.dev/corvo/gen v0.4.0
+	corvo.dev/corvo/gen v0.5.0
 	google.golang.org/protobuf v1.36.12
 )
 

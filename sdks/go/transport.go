@@ -27,7 +27,7 @@ import (
 // Name and version of this SDK, as servers show them.
 const (
 	sdkName    = "corvo-go"
-	sdkVersion = "0.4.0"
+	sdkVersion = "0.5.0"
 )
 
 // callConnectionsMax limits the HTTP/1.1 connections to one address for calls that are answered at once. Further calls

@@ -27,7 +27,7 @@ from .servers import Servers
 from .wire import Wire
 
 SDK_NAME = "corvo-python"
-SDK_VERSION = "0.4.0"
+SDK_VERSION = "0.5.0"
 
 Response = TypeVar("Response", bound=Message)
 
