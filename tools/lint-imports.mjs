@@ -9,7 +9,8 @@ import { main, root } from "./lib.mjs";
 const layers = {
   "": [
     "gen/ts",
-    "packages/protocol|packages/storage|packages/identity",
+    "packages/protocol",
+    "packages/storage|packages/identity",
     "packages/engine|packages/raft|packages/transport",
     "packages/replica|packages/view",
     "server|packages/simulator",

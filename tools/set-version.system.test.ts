@@ -18,6 +18,7 @@ test("another version reaches packages for each registry, the server and the Hel
       "sdks/go/go.mod",
       "sdks/go/transport.go",
       "sdks/python/src/corvo/connection.py",
+      "packages/protocol/src/formats.ts",
       "server/src/util/version.ts",
       "deploy/helm/corvo/Chart.yaml",
     ]),

@@ -217,5 +217,5 @@ it("a backup of a later engine level is refused as unsupported, not as damaged",
   const backup = await later.rest.get("admin/backup");
   const { rest } = await serve(withoutSearch);
   const { json } = await rest.post("admin/restore", backup.text, { "content-type": "application/octet-stream" });
-  expect(json).toMatchObject({ code: "UNSUPPORTED", error: expect.stringContaining("is too old for the data") });
+  expect(json).toMatchObject({ code: "UNSUPPORTED", error: expect.stringContaining("is too old for the backup") });
 });

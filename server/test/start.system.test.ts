@@ -85,19 +85,6 @@ describe("a start that fails says why and ends", () => {
     });
   });
 
-  it("data of a newer format", async () => {
-    const dir = temporaryDirectory();
-    await (await serve(withoutSearch, dir)).stop();
-    const { checksum } = await import("../../packages/storage/src/format/checksum.js");
-    const [line] = readFileSync(join(dir, "identity"), "utf8").split("\n");
-    const newer = `${line.replace('"format":1', '"format":2')}\n`;
-    writeFileSync(join(dir, "identity"), `${newer}${checksum(Buffer.from(newer)).toString(16).padStart(8, "0")}\n`);
-    expect(await failedStart({}, dir)).toEqual({
-      message: "identity: its format is 2, but this version of Corvo reads format 1",
-      hint: expect.stringMatching(/^the data was written by a newer version/),
-    });
-  });
-
   it("a log that ends before its snapshot", async () => {
     const first = await serve(withoutSearch);
     for (let i = 0; i < 100; i++) await first.rest.add("long");
@@ -180,7 +167,6 @@ test.each([
     "log/1.seg at offset 0: x",
     /corvo verify \/srv\/data to see what is damaged$/,
   ],
-  [named("LogDamaged", "1.seg at offset 0: the version 2 of the header is unknown"), /version 2/, /a newer version/],
   [new Error("something else"), "something else", /--log-level debug/],
 ])("%s is said as a sentence, with what to do next", (cause, message, hint) => {
   const failure = startFailure(cause, { dataDir: "/srv/data" });

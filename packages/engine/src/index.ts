@@ -7,7 +7,7 @@ export { damagedJobPrefix, type ValueRange, type ValueReader, ValueUnreadable } 
 export { type Reason, ReasonCode, type SlotsOf } from "./core/reasons.js";
 export { fenceFloorAt } from "./core/restored-fences.js";
 export { snapshotArchiveEnd } from "./core/snapshot/format.js";
-export { type EngineOptions, ProgramTooOld, type UndeliveredJob } from "./core/state.js";
+export type { EngineOptions, UndeliveredJob } from "./core/state.js";
 export type { ArchivePlace, SegmentUsage } from "./core/tables/archive.js";
 export { type CountRecord, histogramBoundsMs } from "./core/tables/counters.js";
 export { EventType, eventTypes } from "./core/tables/event-types.js";

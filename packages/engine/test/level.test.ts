@@ -1,6 +1,7 @@
 import { EntryWriter } from "@corvo/protocol";
+import { OtherVersion } from "@corvo/protocol/formats";
 import { expect, test } from "vitest";
-import { Engine, ProgramTooOld } from "../src/index.js";
+import { Engine } from "../src/index.js";
 import { Bench, stream } from "./kit.js";
 
 const optionsOf = (levelMax: number) => ({ ...new Bench().options, levelMax });
@@ -22,7 +23,7 @@ test("the state has the highest level of its entries, and one that the program d
     return engine.level;
   });
   expect(levels).toEqual([1, 2, 2]);
-  expect(() => engine.apply(entryOf(3), 4, 1)).toThrow(ProgramTooOld);
+  expect(() => engine.apply(entryOf(3), 4, 1)).toThrow(OtherVersion);
   expect([engine.level, engine.appliedIndex]).toEqual([2, 3]);
 });
 
@@ -32,5 +33,5 @@ test("a snapshot has the level of the moment when it was taken", async () => {
   const after = chunksOf(engine);
   expect((await Engine.restore(optionsOf(1), stream(before))).level).toBe(1);
   expect((await Engine.restore(optionsOf(2), stream(after))).level).toBe(2);
-  await expect(Engine.restore(optionsOf(1), stream(after))).rejects.toThrow(ProgramTooOld);
+  await expect(Engine.restore(optionsOf(1), stream(after))).rejects.toThrow(OtherVersion);
 });

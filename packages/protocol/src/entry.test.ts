@@ -84,6 +84,6 @@ test("an entry of a later version is not read", () => {
     encodeLogEntry(w.reset(), init);
     return () => new EntryReader().read(w.copy());
   };
-  expect(read({ version: 2, engineLevel: 1 })).toThrow("the log entry has version 2, but this program reads version 1");
+  expect(read({ version: 2, engineLevel: 1 })).toThrow("a newer version wrote it with log entry format 2");
   expect(read({})).toThrow("version 0");
 });

@@ -1,5 +1,6 @@
 // Writes and reads the entries of the replicated log. An entry has a time and the commands that the leader collected in
 // one turn of the event loop. `corvo/internal/v1/log.proto` describes the format.
+
 import { Verb } from "@corvo/gen/corvo/commands.js";
 import {
   beginMessage,
@@ -13,12 +14,11 @@ import {
   Writer,
 } from "@corvo/gen/corvo/fast/runtime.js";
 import { CommandReader, CommandTag, LogEntryReader, LogEntryTag } from "@corvo/gen/corvo/internal/v1/log_fast.js";
+import { assertFormat, formats } from "./formats.js";
 import { SharedBlocks } from "./short-copy.js";
 
 export { Verb };
 
-/** The version of the format of a `LogEntry`. */
-const entryVersion = 1;
 /**
  * The highest engine level that this program supports. An entry's level selects the behaviour with which it is applied.
  */
@@ -80,7 +80,7 @@ export class EntryWriter {
   start(logTimeMs: number, level = engineLevel): this {
     this.count = 0;
     this.w.reset();
-    putUint32(this.w, LogEntryTag.version, entryVersion);
+    putUint32(this.w, LogEntryTag.version, formats.logEntry);
     putUint32(this.w, LogEntryTag.engineLevel, level);
     putUint64(this.w, LogEntryTag.logTimeMs, logTimeMs);
     return this;
@@ -137,8 +137,7 @@ export class EntryReader {
   read(bytes: Uint8Array): this {
     const { entry } = this;
     entry.read(bytes, 0, bytes.length);
-    if (entry.version !== entryVersion)
-      throw new Error(`the log entry has version ${entry.version}, but this program reads version ${entryVersion}`);
+    assertFormat("logEntry", entry.version, "the log");
     return this;
   }
   get count(): number {

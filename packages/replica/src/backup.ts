@@ -5,13 +5,13 @@ import {
   type EngineOptions,
   type Holdings,
   InvariantBroken,
-  ProgramTooOld,
   SplitImpossible,
   type SplitPlan,
   snapshotArchiveEnd,
 } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { Random } from "@corvo/protocol";
+import { attributeVersion, OtherVersion } from "@corvo/protocol/formats";
 import { confOf, encodeConf } from "@corvo/raft";
 import {
   type ArchivedRecord,
@@ -84,7 +84,6 @@ export async function* writeBackup(
       if (encoder === undefined) {
         archiveEnd = snapshotArchiveEnd(chunk);
         const meta: BackupMeta = {
-          format: 1,
           clusterId: source.clusterId,
           index: snapshot.index,
           term: snapshot.term,
@@ -177,6 +176,8 @@ export async function examineBackup(
     const restored = await Engine.restore({ ...engineOptions, ...options, ...backup.place }, chunksOf(backup));
     restored.examine(backup.onInconsistent ?? rejectInconsistent);
     return restored;
+  }).catch((cause) => {
+    throw attributeVersion(cause, "the backup", meta.serverVersion);
   });
   const { segment, offset } = engine.archiveEnd;
   if (engine.appliedIndex !== meta.index || segment !== meta.archiveEnd.segment || offset !== meta.archiveEnd.offset) {
@@ -458,7 +459,7 @@ async function asBackupAsync<T>(run: () => Promise<T>): Promise<T> {
   try {
     return await run();
   } catch (cause) {
-    if (cause instanceof BackupDamaged || cause instanceof ProgramTooOld) throw cause;
+    if (cause instanceof BackupDamaged || cause instanceof OtherVersion) throw cause;
     throw new BackupDamaged(0, `its content is inconsistent: ${(cause as Error).message}`);
   }
 }

@@ -75,7 +75,6 @@ function contentOf(copied: CopiedSnapshot, end: ArchivePlace, archive: ArchiveSe
   }
   return {
     meta: async () => ({
-      format: 1 as const,
       clusterId: identity.clusterId,
       index,
       term,

@@ -82,6 +82,8 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   hasRoomForSnapshot?: (bytes: number, total: number) => Promise<boolean>;
   /** Creates the exception that a query throws when it needs a value that cannot be read. */
   toError?: (refusal: Refusal) => Error;
+  /** Called when the state has reached an engine level above 1, once for each start and each rise. */
+  onLevel?: (level: number) => void;
   /** Receives the Raft library's log output. */
   onRaftLog?: (level: number, text: string) => void;
 }
@@ -152,6 +154,13 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   let snapshotter: Snapshotter | undefined;
   let compactor: Compactor | undefined;
   let superseded = false;
+  let reportedLevel = 1;
+  const reportLevel = (): void => {
+    if (engine.level <= reportedLevel) return;
+    reportedLevel = engine.level;
+    options.onLevel?.(reportedLevel);
+  };
+  reportLevel();
   const raft = await RaftNode.open({
     id: options.id,
     nodes: options.nodes,
@@ -171,6 +180,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
     onCommitted: (entries) => {
       if (superseded) return; // The entries are in the log, and the next replica applies them.
       replica.committed(entries);
+      reportLevel();
       if (!snapshotter) return;
       let bytes = 0;
       for (const entry of entries) bytes += entry.data.length;

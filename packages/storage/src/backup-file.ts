@@ -4,12 +4,14 @@
 //
 // A backup of several shards is one such backup for each shard, followed by a line with their sizes.
 
+import { assertFormat, formats } from "@corvo/protocol/formats";
 import { type ArchiveItem, type ArchivePlace, archiveSegmentBytesMax, restOfSegment } from "./archive/archive-store.js";
 import type { DiskFile } from "./disk/disk.js";
 import {
   decodeSegmentHeader,
   encodeRecord,
   encodeSegmentHeader,
+  formatOfSegment,
   getU64,
   kinds,
   putU64,
@@ -22,8 +24,6 @@ import { SegmentReader, viewOf } from "./format/segment-reader.js";
 
 /** The first record of a backup, which is stored as JSON. */
 export interface BackupMeta {
-  /** The format version of the following records. */
-  format: number;
   /** The cluster that the backup was taken from, as 32 hexadecimal digits. */
   clusterId: string;
   /** The log index and term of the state. */
@@ -38,7 +38,6 @@ export interface BackupMeta {
   place?: { shard: number; shards: number; backupId: string };
 }
 
-const backupFormat = 1;
 /** The first bytes of every backup file. */
 export const backupMagic = "CORVOSEG";
 /** The archive's items are combined into records of about this size. */
@@ -178,7 +177,7 @@ export type BackupStep =
   | { type: "record"; record: ArchiveItem }
   | { type: "end"; chunks: number; records: number };
 
-/** Reads the meta record. Throws `BackupDamaged`. */
+/** Reads the meta record. Throws `BackupDamaged` or `OtherVersion`. */
 export async function openBackup(file: BackupFile): Promise<BackupMeta> {
   return (await begin(file)).meta;
 }
@@ -266,6 +265,8 @@ function* itemsOf(segment: number, body: Uint8Array, offset: number): Iterable<A
 
 async function begin(file: BackupFile): Promise<{ reader: SegmentReader; meta: BackupMeta; first: number }> {
   const head = await file.read(0, segmentHeaderBytes);
+  const format = formatOfSegment(head) ?? formats.storage;
+  if (format !== formats.storage) assertFormat("storage", format, "the backup", await writerOf(file, head));
   const header = decodeSegmentHeader(head);
   if (typeof header === "string")
     throw new BackupDamaged(
@@ -284,14 +285,17 @@ async function begin(file: BackupFile): Promise<{ reader: SegmentReader; meta: B
   });
   const meta = record.kind === kinds.backupMeta ? metaOf(record.body) : undefined;
   if (meta === undefined) throw new BackupDamaged(record.offset, "the file's metadata is corrupt");
-  if (meta.format !== backupFormat)
-    throw new BackupDamaged(
-      record.offset,
-      `its format is ${meta.format}, but this version of Corvo reads format ${backupFormat}`,
-    );
   if (meta.clusterId !== header.clusterId || meta.index !== header.number)
     throw new BackupDamaged(record.offset, "the file's header and its content come from different clusters");
   return { reader, meta, first };
+}
+
+/** Returns the version of Corvo that wrote a backup of another format, if its first record can be read. */
+async function writerOf(file: BackupFile, head: Uint8Array): Promise<string | undefined> {
+  const reader = new SegmentReader(file, seedOf(head), 1, segmentHeaderBytes, await file.size());
+  reader.bodyBytesMax = bodyBytesMax;
+  const step = await reader.next();
+  return "record" in step ? metaOf(step.record.body)?.serverVersion : undefined;
 }
 
 async function nextRecord(
@@ -315,8 +319,8 @@ function metaOf(body: Uint8Array): BackupMeta | undefined {
   } catch {
     return undefined; // The caller reports the damage.
   }
-  const { format, clusterId, index, term, createdMs, archiveEnd, serverVersion } = meta;
-  const whole = [format, index, term, createdMs, archiveEnd?.segment, archiveEnd?.offset].every(
+  const { clusterId, index, term, createdMs, archiveEnd, serverVersion } = meta;
+  const whole = [index, term, createdMs, archiveEnd?.segment, archiveEnd?.offset].every(
     (n) => Number.isSafeInteger(n) && (n as number) >= 0,
   );
   if (!whole || typeof clusterId !== "string" || typeof serverVersion !== "string" || serverVersion.length > 64)

@@ -4,6 +4,7 @@
 import { ArchiveSegments } from "./archive/archive-segments.js";
 import type { RepairableArchive } from "./archive/archive-store.js";
 import { archiveDirectory } from "./archive/scan.js";
+import { noteEngineLevel } from "./directory-version.js";
 import { DataDirectoryError, type Disk, readWholeFile, writeWholeFile } from "./disk/disk.js";
 import type { FailpointHook } from "./disk/failpoints.js";
 import { type SpaceReserve, worsePressure } from "./disk/space.js";
@@ -66,6 +67,11 @@ export interface Storage {
   readonly found: { fresh: boolean; log: LogFound };
   /** The reserved disk space of the log and the archive together. */
   readonly space: SpaceReserve;
+  /**
+   * Records that the directory needs this engine level. If that fails, an older build still rejects the data, but only
+   * when it reads the log.
+   */
+  noteEngineLevel(level: number): Promise<void>;
   /** Closes all stores, and seals the log. */
   close(): Promise<void>;
 }
@@ -102,6 +108,7 @@ async function openStores(options: StorageOptions, identity: DirectoryIdentity, 
     onFailure,
     reserveBytes: options.archiveReserveBytes,
   });
+  let noted: Promise<unknown> = Promise.resolve();
   return {
     log,
     archive,
@@ -116,7 +123,13 @@ async function openStores(options: StorageOptions, identity: DirectoryIdentity, 
         await Promise.all([log.refill(), archive.refill()]);
       },
     },
+    noteEngineLevel(level) {
+      const writing = noted.then(() => noteEngineLevel(disk, level));
+      noted = Promise.allSettled([writing]);
+      return writing;
+    },
     async close() {
+      await noted;
       try {
         await archive.close();
       } finally {

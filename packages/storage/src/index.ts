@@ -20,6 +20,7 @@ export {
   readBackup,
 } from "./backup-file.js";
 export { openStorage, type Storage, type StorageOptions } from "./data-directory.js";
+export { assertDirectoryVersion } from "./directory-version.js";
 export { lockDirectory, lockFile, userOfDirectory } from "./disk/directory-lock.js";
 export * from "./disk/disk.js";
 export * from "./disk/failpoints.js";

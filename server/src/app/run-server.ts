@@ -5,10 +5,11 @@
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
 import { constants } from "node:os";
-import { ProgramTooOld } from "@corvo/engine";
-import { ConditionWaits, failpoint, repeat, systemClock } from "@corvo/protocol";
+import { join } from "node:path";
+import { ConditionWaits, engineLevel, failpoint, repeat, systemClock } from "@corvo/protocol";
+import { OtherVersion } from "@corvo/protocol/formats";
 import { VirtualClock } from "@corvo/replica";
-import { lockDirectory } from "@corvo/storage";
+import { assertDirectoryVersion, lockDirectory } from "@corvo/storage";
 import type { Port } from "@corvo/transport";
 import { assertNodeInternals, collectBuffersEarly } from "@corvo/transport";
 import { ExitGate } from "@corvo/view";
@@ -18,9 +19,9 @@ import { ContinuousBackup } from "../backup/continuous/continuous-backup.js";
 import { prepareEmptyDirectory } from "../backup/continuous/empty-directory.js";
 import { BackupError } from "../backup/continuous/errors.js";
 import { restoreCopiedSnapshots } from "../backup/copied-snapshots.js";
-import { applyPendingRestore } from "../backup/restore.js";
+import { applyPendingRestore, staging } from "../backup/restore.js";
 import { mayHavePeers, prepareRejoin, startsAlone } from "../cluster/bootstrap.js";
-import { MustReopen } from "../cluster/membership.js";
+import { MustReopen, NodeTooOld } from "../cluster/membership.js";
 import { respondWhileStarting } from "../cluster/startup-responses.js";
 import { startArtifactSweeps } from "../codeq/artifact-sweeps.js";
 import { type GivenFlags, OptionError, resolveServerOptions, type ServerOptions } from "../config/options.js";
@@ -182,7 +183,7 @@ export async function startServer(
     closers.add({ close: await lockDirectory(options.dataDir) });
     const health = options.healthBind && closers.add(await openHealthPort(options.healthBind, options, log));
     const core = compileCore();
-    await activateRestored(options, log);
+    await checkAndActivate(options, log);
     const isMember = await mayHavePeers(options);
     if (isMember && options.inspect)
       throw new BackupError(
@@ -277,9 +278,14 @@ function nextSignal(): Promise<NodeJS.Signals> {
   });
 }
 
-/** Activates a restored backup, if there is one. Call it before any file of the data directory is read. */
-function activateRestored({ dataDir }: ServerOptions, log: Log): Promise<void> {
-  return applyPendingRestore(dataDir, log, () => failpoint("restore-step"));
+/**
+ * Rejects the data of another version, and then activates a restored backup if there is one. Call it before any file of the
+ * data directory is read.
+ */
+async function checkAndActivate({ dataDir, levels }: ServerOptions, log: Log): Promise<void> {
+  for (const directory of [dataDir, join(dataDir, staging, "data")])
+    await assertDirectoryVersion(directory, levels?.max ?? engineLevel);
+  await applyPendingRestore(dataDir, log, () => failpoint("restore-step"));
 }
 
 /**
@@ -296,7 +302,7 @@ function assertAddressFree({ host, port }: Pick<ServerOptions, "host" | "port">)
 }
 
 const messageOf = (cause: unknown): string =>
-  cause instanceof ProgramTooOld
+  cause instanceof OtherVersion || cause instanceof NodeTooOld
     ? "this version of Corvo is too old for the cluster or the data directory; start a newer version"
     : "exiting because of a storage or replication failure";
 

@@ -1,6 +1,8 @@
 // Turns the error of a failed start into a message and a hint that tell the operator what to do.
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { OtherVersion } from "@corvo/protocol/formats";
 import { LogEndLost } from "@corvo/storage";
 import { BackupError } from "../backup/continuous/errors.js";
 import { clusterFileName } from "../cluster/cluster-file.js";
@@ -24,14 +26,15 @@ const checkHint = (dir: string): string =>
 const anotherPlace = "use another directory with --data-dir";
 
 export function startFailure(cause: Error, options: Pick<ServerOptions, "dataDir"> & Addresses): StartFailure {
-  if (cause instanceof BackupError) return { message: cause.message, hint: cause.hint };
+  if (cause instanceof BackupError || cause instanceof OtherVersion)
+    return { message: cause.message, hint: cause.hint };
   if (cause.name === "JoinRefused")
     return {
       message: cause.message,
       hint: "the node has not stored any data yet; fix the problem, then start it again",
     };
-  if (cause.name === "ProgramTooOld")
-    return { message: cause.message, hint: "the data was written by a newer version of Corvo; start that version" };
+  if (cause.name === "NodeTooOld")
+    return { message: cause.message, hint: "the data is unharmed; start the version that the other nodes run" };
   if (cause.name === "RejoinRefused")
     return {
       message: cause.message,
@@ -137,11 +140,6 @@ function ofContent(cause: Error, dataDir: string): StartFailure | undefined {
   const { name, message } = cause;
   if (!ofData.has(name)) return undefined;
   if (/ is in use by /.test(message)) return { message, hint: `stop that server, or ${anotherPlace}` };
-  if (/its format is \d+|version \d+ of the header is unknown|is not one of a snapshot of this version/.test(message))
-    return {
-      message,
-      hint: "the data was written by a newer version of Corvo; start that version, or restore a backup",
-    };
   if (/the data directory has one shard/.test(message))
     return {
       message,

@@ -9,6 +9,7 @@ import { ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
+import { formats } from "@corvo/protocol/formats";
 import { ArchiveDamaged, type DamagedRange } from "@corvo/storage";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
@@ -132,7 +133,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       await pause();
     }
     await shard.archiveHealth.whenNamed();
-    parts.push(`],"meta":{"format":1${isComplete && !hasDamage ? "" : ',"incomplete":true'}}}\n`);
+    parts.push(`],"meta":{"format":${formats.export}${isComplete && !hasDamage ? "" : ',"incomplete":true'}}}\n`);
     yield take();
   } finally {
     leave?.();

@@ -1,4 +1,5 @@
 // Imports the jobs of a JSON export by enqueueing them again. All jobs are validated before the first is enqueued.
+
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { jobStateNames } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -17,15 +18,16 @@ import {
   Verb,
   validateEnqueueBatch,
 } from "@corvo/protocol";
+import { assertFormat, OtherVersion } from "@corvo/protocol/formats";
 import type { Command } from "@corvo/replica";
-import { accessOf, type BudgetPart, restExtensions, Turn } from "@corvo/transport";
+import { accessOf, type BudgetPart, rejected, restExtensions, Turn } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import { assertCaller, type Caller, chosenNamespace } from "../rpc/admin-caller.js";
 import type { Shard } from "../shards/shard.js";
 import { toRpcError } from "../util/messages.js";
 import type { BackupDeps } from "./deps.js";
-import { FileValue, invalid } from "./import-file.js";
+import { FileValue, invalid, type JsonFields } from "./import-file.js";
 import { ImportPlan } from "./import-plan.js";
 import { ImportRequests, ImportWarnings, type JobRequest, payloadLimits } from "./import-request.js";
 
@@ -39,7 +41,7 @@ const waitMsMin = 20;
 const waitMsMax = 1000;
 const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
 const fileFields = new Set(["namespace", "jobs", "queues", "meta"]);
-const metaFields = new Set(["incomplete"]);
+const metaFields = new Set(["incomplete", "format", "server_version"]);
 const queueSettings = new Set(["paused", "max_concurrency", "rate_limit"]);
 
 interface ImportQuery {
@@ -107,9 +109,11 @@ async function importFile(
       "namespace",
     );
   checkAccess(context, caller, namespace);
+  const meta = await file.given("meta")?.fields(metaFields);
+  assertReadable(meta);
   const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory, turn);
   const ofFile = new ImportWarnings();
-  if ((await file.given("meta")?.fields(metaFields))?.has("incomplete")) ofFile.add("incomplete", "meta");
+  if (meta?.has("incomplete")) ofFile.add("incomplete", "meta");
   for await (const queue of file.given("queues")?.items() ?? [])
     if ([...(await queue.fields(queueSettings)).values()].some((value) => value.parsed()))
       ofFile.add("queue", queue.field);
@@ -268,4 +272,13 @@ function inFile(refusal: Refusal, { fields }: Batch): Refusal {
   if (job === undefined) return refusal;
   const message = refusal.message.replace(/^job \d+ /, "").replace(`jobs[${number}].`, "");
   return { ...refusal, field: job + rest, message: `${job}: ${message}` };
+}
+
+/** A file without a format was written by hand or by Corvo 0.3, and has format 1. */
+function assertReadable(meta: JsonFields | undefined): void {
+  try {
+    assertFormat("export", meta?.number("format") || 1, "the export", meta?.string("server_version"));
+  } catch (cause) {
+    throw cause instanceof OtherVersion ? rejected("UNSUPPORTED", cause.explanation, { field: "meta.format" }) : cause;
+  }
 }

@@ -4,9 +4,10 @@ import { existsSync } from "node:fs";
 import { mkdir, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { type Engine, fenceFloorAt } from "@corvo/engine";
-import { systemClock } from "@corvo/protocol";
+import { engineLevel, systemClock } from "@corvo/protocol";
 import { type BackupContent, openReplica, type RestoredBackup, restoreBackup } from "@corvo/replica";
 import {
+  assertDirectoryVersion,
   type BackupStep,
   DataDirectoryError,
   type LogStore,
@@ -77,6 +78,7 @@ export async function recoverCluster(
   });
   try {
     assertNoPendingData(root); // of a server that had the lock until now
+    await assertDirectoryVersion(root, engineLevel);
     await rm(join(root, staging), { recursive: true, force: true });
     await mkdir(join(root, staging));
     const { meta: _, ...found } = await copyStates(dirs, join(root, staging, "data")).catch(async (cause) => {
@@ -187,7 +189,6 @@ function contentOf({ identity, archive }: Storage, engine: Engine): BackupConten
     for await (const record of archive.records(engine.archiveEnd)) yield { type: "record", record };
   }
   const meta = async () => ({
-    format: 1 as const,
     clusterId: identity.clusterId,
     index: engine.appliedIndex,
     term: engine.appliedTerm,

@@ -1,12 +1,14 @@
 // Restores a backup, either into a running server or into an empty directory. A running server builds the new data
 // beside the old, and swaps the two at its next start in steps that survive a crash.
+
 import { createReadStream, existsSync } from "node:fs";
 import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, statfs, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
-import { fenceFloorAt, ProgramTooOld } from "@corvo/engine";
+import { fenceFloorAt } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { failpoint, refuse } from "@corvo/protocol";
+import { OtherVersion } from "@corvo/protocol/formats";
 import { type RestoredBackup, RestoreImpossible } from "@corvo/replica";
 import {
   BackupDamaged,
@@ -200,7 +202,7 @@ export function asRefusal(cause: unknown): unknown {
   if (cause instanceof DiskFull || ["ENOSPC", "EDQUOT"].includes((cause as { code?: string }).code ?? ""))
     return noRoom();
   if (cause instanceof RestoreImpossible) return rejected("UNSUPPORTED", cause.message);
-  if (cause instanceof ProgramTooOld) return rejected("UNSUPPORTED", cause.message);
+  if (cause instanceof OtherVersion) return rejected("UNSUPPORTED", cause.explanation);
   if (!(cause instanceof BackupDamaged)) return cause;
   return rejected("BACKUP_DAMAGED", cause.message);
 }

@@ -1,8 +1,10 @@
 // Handles JoinCluster on the leader: checks that the new node fits the cluster and can be reached, adds it, and tells
 // it what it needs to connect. join.ts is the other side.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { JoinClusterRequest, JoinClusterResponseSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { isRefusal } from "@corvo/protocol";
+import { corvoVersion, isPrerelease } from "@corvo/protocol/formats";
 import type { NodeInfo } from "@corvo/replica";
 import { RpcError, rejected } from "@corvo/transport";
 import { addressOfShard } from "../config/shard-directories.js";
@@ -55,6 +57,10 @@ async function introduction({ nodes, kept, keyForNew }: Membership, added: NodeI
 
 /** Adds the node to all shards. Returns false if it was already in the cluster. */
 async function add(membership: Membership, node: NodeInfo): Promise<boolean> {
+  if (isPrerelease(node.version))
+    throw joinError(
+      `Node ${node.name} runs Corvo ${node.version}, which cannot read the data of Corvo ${corvoVersion}. Upgrade the node before it joins.`,
+    );
   const joined = await addNode(membership, node);
   if (isRefusal(joined)) throw toRpcError(joined);
   return joined.added;

@@ -41,15 +41,6 @@ test("two damaged copies are an error that names the file", async () => {
   await expect(readClusterFile(dir)).rejects.toThrow(/cluster\.json is damaged/);
 });
 
-test("the file of an older version has no checksum and no copy", async () => {
-  writeFileSync(join(dir, "cluster.json"), JSON.stringify(file));
-  expect(await readClusterFile(dir)).toEqual(file);
-  for (const name of clusterFileNames) expect(readFileSync(join(dir, name), "utf8")).toContain("checksum");
-  rmSync(join(dir, "cluster.json.copy"));
-  writeFileSync(join(dir, "cluster.json"), JSON.stringify({ ...file, clusterId: "?" }));
-  await expect(readClusterFile(dir)).rejects.toThrow(/cluster\.json is damaged/);
-});
-
 test("a running member notes where the others are; if that fails, it tries again", async () => {
   const all = [5, 6, 7].map((id) => ({ id, peerAddress: `host-${id}:9000` }));
   const kept = new ClusterFileStore(join(dir, "later"), file);

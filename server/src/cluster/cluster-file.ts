@@ -74,7 +74,7 @@ export async function readClusterFile(dataDir: string): Promise<ClusterFile | un
   const root = resolve(dataDir);
   const texts = await Promise.all(clusterFileNames.map((name) => readIfExists(join(root, name))));
   if (texts.every((text) => text === undefined)) return undefined;
-  const file = texts.map(decode).find((one) => one !== undefined) ?? decodeOld(texts);
+  const file = texts.map(decode).find((one) => one !== undefined);
   if (file === undefined)
     throw new Error(
       `${join(root, clusterFileName)} is damaged. Stop this node, delete its data directory, and start it with --join to rejoin the cluster.`,
@@ -102,24 +102,6 @@ function decode(text: string | undefined): ClusterFile | undefined {
     return undefined;
   }
 }
-
-/** Older versions wrote only the first file, and no checksum. */
-function decodeOld([text, copy]: readonly (string | undefined)[]): ClusterFile | undefined {
-  if (text === undefined || copy !== undefined) return undefined;
-  try {
-    const file = JSON.parse(text) as ClusterFile;
-    return !("checksum" in file) && isWhole(file) ? file : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-const isWhole = ({ clusterId, member: raftId, founders, key, peerAddress }: ClusterFile): boolean =>
-  /^[0-9a-f]{32}$/.test(clusterId) &&
-  founders.length > 0 &&
-  [raftId, ...founders].every((id) => Number.isSafeInteger(id) && id > 0) &&
-  /^([0-9a-f]{64})?$/.test(key) &&
-  typeof peerAddress === "string";
 
 const checksumOf = (file: ClusterFile): string =>
   createHash("sha256").update(JSON.stringify(file)).digest("hex").slice(0, 16);

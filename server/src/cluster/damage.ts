@@ -7,11 +7,10 @@ export const damageRunbook = "docs/operations/troubleshooting.md#a-node-is-damag
 /** The names of the errors for files whose content is not what was written. */
 const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "RecoveryError"]);
 /**
- * Matches errors for files that are in use or belong to a newer version or another node. The data is intact then, and
- * the flags or the version are wrong.
+ * Matches errors for files that are in use or belong to another node. The data is intact then, and
+ * the flags are wrong.
  */
-const intact =
-  / is in use by |its format is \d+|version \d+ of the header is unknown|is not one of a snapshot of this version|the directory belongs to|uses the backend|the data directory has /;
+const intact = / is in use by |the directory belongs to|uses the backend|the data directory has /;
 /** What Raft's core says when the leader knows of entries that this node has acknowledged and does not have. */
 const logTooShort = /tocommit\(\d+\) is out of range/;
 

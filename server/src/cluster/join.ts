@@ -1,11 +1,14 @@
 // Joins an existing cluster from a node with an empty data directory, by calling JoinCluster on the nodes of `--join`
 // until one accepts. admit.ts is the other side.
+
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import http from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
+import { json } from "node:stream/consumers";
 import { sleepOrAbort } from "@corvo/protocol";
+import { isPrerelease } from "@corvo/protocol/formats";
 import { isAnyHost, joinHostPort } from "../config/cluster-options.js";
 import type { ServerOptions } from "../config/options.js";
 import { addressOfShard } from "../config/shard-directories.js";
@@ -68,6 +71,7 @@ export async function joinCluster(
       closePorts.push(await serveProbes(addressOfShard(joinHostPort(peerBind), shard), key));
     for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
       for (const target of targets) {
+        await assertReleased(target, options, signal);
         const response = await ask(target, { options, member: raftId, key, port }, signal).catch(
           (cause: Error) => cause,
         );
@@ -135,24 +139,45 @@ interface JoinAttempt {
   port: number;
 }
 
+/**
+ * A cluster from before the first release would accept this node, although the two cannot read each other's data. Later
+ * versions check that themselves. The join call reports a target that does not respond.
+ */
+async function assertReleased(target: string, options: ServerOptions, signal: AbortSignal): Promise<void> {
+  const version = await new Promise<unknown>((resolve, reject) => {
+    startRequest(`${target}/api/v1/info`, "GET", options, signal)
+      .once("error", reject)
+      .once("response", (response) => resolve(json(response)))
+      .end();
+  }).then(
+    (info) => String((info as { server_version?: string } | null)?.server_version),
+    () => "",
+  );
+  if (isPrerelease(version))
+    throw new JoinRejected(
+      `${target} runs Corvo ${version}, whose data Corvo ${serverVersion} cannot read. The cluster is unharmed. Export its jobs as JSON, and import them into a new cluster.`,
+    );
+}
+
+/** Starts a request to another node's HTTP port, with this node's credentials. */
+function startRequest(url: string, method: string, options: ServerOptions, signal: AbortSignal): http.ClientRequest {
+  const { credential } = options.cluster;
+  const headers = { "Content-Type": "application/json", ...(credential !== "" && { "X-API-Key": credential }) };
+  const isSecure = url.startsWith("https:");
+  const settings = { ...(isSecure && clientCertificates(options)), method, headers, signal, timeout: responseMsMax };
+  const call = (isSecure ? https : http).request(url, settings);
+  return call.once("timeout", () => call.destroy(new Error(`no response within ${responseMsMax / 1000} s`)));
+}
+
 /** Sends the join call. The local address of its connection is where others reach this node, if no flag says it. */
 function ask(
   target: string,
   { options, member: raftId, key, port }: JoinAttempt,
   signal: AbortSignal,
 ): Promise<JoinResponse> {
-  const { peerBind, peerAddress: given, clientUrl, credential } = options.cluster;
-  const headers = { "Content-Type": "application/json", ...(credential !== "" && { "X-API-Key": credential }) };
-  const isSecure = target.startsWith("https:");
-  const { request } = isSecure ? https : http;
+  const { peerBind, peerAddress: given, clientUrl } = options.cluster;
   return new Promise((resolve, reject) => {
-    const call = request(`${target}/api/v1/cluster/join`, {
-      ...(isSecure && clientCertificates(options)),
-      method: "POST",
-      headers,
-      signal,
-      timeout: responseMsMax,
-    });
+    const call = startRequest(`${target}/api/v1/cluster/join`, "POST", options, signal);
     let peerAddress = given;
     const send = (socket: Socket): void => {
       const host = isAnyHost(peerBind.host)
@@ -173,7 +198,6 @@ function ask(
       );
     };
     call.once("socket", (socket) => (socket.connecting ? socket.once("connect", () => send(socket)) : send(socket)));
-    call.once("timeout", () => call.destroy(new Error(`no response within ${responseMsMax / 1000} s`)));
     call.once("error", reject);
     call.once("response", async (response) => {
       try {

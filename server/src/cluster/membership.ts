@@ -3,7 +3,6 @@
 // corruption.
 import { randomBytes } from "node:crypto";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { ProgramTooOld } from "@corvo/engine";
 import {
   type PeerGoodbye,
   type PeerHello,
@@ -45,6 +44,11 @@ import { readmit } from "./readmit.js";
 import { deleteFormerData } from "./rejoin.js";
 import { SharedPoll } from "./shared-poll.js";
 import { SnapshotTransfers } from "./snapshot-transfer.js";
+
+/** The other nodes reject this one, because the cluster needs a newer version of Corvo. */
+export class NodeTooOld extends Error {
+  override name = "NodeTooOld";
+}
 
 /** The node must start again, because it received a snapshot or found its data corrupt while it was starting. */
 export class MustReopen extends Error {
@@ -448,7 +452,7 @@ export class Membership implements Cluster {
       if (from !== undefined) this.stopped.add(from);
       return;
     }
-    if (reason === Reason.TOO_OLD) return this.onFatal(new ProgramTooOld(message));
+    if (reason === Reason.TOO_OLD) return this.onFatal(new NodeTooOld(message));
     if (reason !== Reason.REMOVED)
       return this.log.warn("another node rejected the connection from this node", {
         node: this.nameOf(from),

@@ -86,6 +86,11 @@ export async function startReplica(
       log.warn("no disk space for a snapshot; the log keeps growing until one can be written", {
         error: (cause as Error).message,
       }),
+    onLevel(level) {
+      stores
+        .noteEngineLevel(level)
+        .catch((error) => log.warn("cannot record the engine level in the file identity", { error }));
+    },
     onRaftLog: (level, text) => (level >= 2 ? log.warn(text) : log.debug(text)),
   });
   // The log is kept until the continuous backup has found out what the bucket has.

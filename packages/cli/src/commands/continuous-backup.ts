@@ -176,7 +176,6 @@ export function asFailure(error: Error & { hint?: string; code?: string }): neve
   const { name, message, hint, code } = error;
   if (name === "BackupError") throw new Failure(exitCodes.failed, message, { hint });
   if (name === "BackupDamaged") throw new Failure(exitCodes.failed, message, { hint: "nothing was changed" });
-  if (name === "ProgramTooOld") throw new Failure(exitCodes.failed, message, { hint: "upgrade Corvo, and try again" });
   if (name === "RestoreRefused") throw new Failure(exitCodes.wrongState, message);
   if (name === "DiskFull" || code === "ENOSPC" || code === "SQLITE_FULL")
     throw new Failure(exitCodes.failed, "there is not enough disk space to restore the backup", {

@@ -1,6 +1,7 @@
 // Contexts are saved connection settings (server, API key and namespace), like those of kubectl. This file reads and
 // writes the config.yaml that stores them.
 
+import { assertFormat } from "@corvo/protocol/formats";
 import { closest } from "@corvo/sdk/where";
 import { yamlOf } from "../text/yaml.js";
 import { exitCodes, Failure, usageFailure } from "./failure.js";
@@ -51,10 +52,17 @@ export async function readContextFile(io: Io): Promise<ContextFile> {
   if (path === undefined || text === undefined) return { contexts: {} };
   const { parseDocument } = await io.load.yaml();
   const document = parseDocument(text);
-  const value = document.toJS() as { current?: unknown; previous?: unknown; contexts?: unknown } | null;
+  const value = document.toJS() as {
+    format?: number;
+    written_by?: string;
+    current?: unknown;
+    previous?: unknown;
+    contexts?: unknown;
+  } | null;
   if (document.errors.length > 0)
     throw usageFailure(`${path} cannot be read: ${document.errors[0].message.split("\n")[0]}`);
   if (value === null) return { contexts: {} };
+  assertFormat("cliSettings", value.format ?? 1, path, value.written_by);
   const contexts = value.contexts ?? {};
   if (typeof contexts !== "object" || Array.isArray(contexts))
     throw usageFailure(`${path}: "contexts" must map context names to their settings`);

@@ -254,6 +254,9 @@ export function colorsFor(flag: string | undefined, isTty: boolean, env: Io["env
 /** Prints a failure on stderr and returns its exit code. */
 export function printFailure(io: Io, error: unknown, flags: CommonFlags): number {
   const colors = colorsFor(flags.color, io.stderrIsTty, io.env);
+  // The server's code is in another bundle, so only the name identifies this error.
+  if (error instanceof Error && error.name === "OtherVersion")
+    return printFailure(io, new Failure(exitCodes.wrongState, error.message, error as { hint?: string }), flags);
   if (!(error instanceof Failure)) {
     io.stderr(`${colors.red("error:")} ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`);
     io.stderr(`${colors.cyan("hint:")}  this is a bug in corvo; please report it with the lines above\n`);

@@ -1,5 +1,6 @@
 // Stores single sign-on tokens in a file that only the user can read, and refreshes a token shortly before it expires.
 
+import { assertFormat, OtherVersion } from "@corvo/protocol/formats";
 import { contextFilePath } from "./contexts.js";
 import { exitCodes, Failure, usageFailure } from "./failure.js";
 import { Provider } from "./identity-provider.js";
@@ -33,8 +34,11 @@ export async function readSignIns(io: Io): Promise<SignIns> {
       hint: `chmod 600 ${path}`,
     });
   try {
-    return JSON.parse(await io.readFile(path)) as SignIns;
+    const { format = 1, written_by: writtenBy, ...signIns } = JSON.parse(await io.readFile(path));
+    assertFormat("cliSettings", format, path, writtenBy);
+    return signIns;
   } catch (error) {
+    if (error instanceof OtherVersion) throw error;
     throw new Failure(exitCodes.failed, `${path} cannot be read: ${(error as Error).message}`, {
       hint: `delete it and sign in again: corvo login --sso`,
     });

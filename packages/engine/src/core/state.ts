@@ -4,6 +4,7 @@
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { engineLevel, formatJobId, limits } from "@corvo/protocol";
+import { assertLevel } from "@corvo/protocol/formats";
 import { Command, CommandWork, type DeferredWork } from "./command.js";
 import type { Registry } from "./feature.js";
 import type { HookLists } from "./hooks.js";
@@ -375,17 +376,8 @@ export class State implements TextOwners {
   }
 }
 
-/** The data is intact, but was written by a newer version of Corvo. */
-
-export class ProgramTooOld extends Error {
-  override name = "ProgramTooOld";
-}
-
 /** Raises the state to the engine level of an entry or a snapshot. Call it before reading anything else from them. */
 export function reachLevel(s: State, level: number): void {
-  if (level > s.levelMax)
-    throw new ProgramTooOld(
-      `This version of Corvo is too old for the data: it supports engine level ${s.levelMax}, but the data needs level ${level}. Upgrade Corvo.`,
-    );
+  assertLevel(level, s.levelMax, "the data");
   s.level = Math.max(s.level, level);
 }

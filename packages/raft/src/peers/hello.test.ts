@@ -24,7 +24,7 @@ describe("HELLO", () => {
     const self = selfOf(Number.MAX_SAFE_INTEGER);
     const { id, ...fields } = self;
     const hello = decodeHello(encodeHello(self, PeerLane.CONTROL, 7));
-    expect(hello).toMatchObject({ ...fields, protocol: 1, lane: PeerLane.CONTROL, sender: BigInt(id), receiver: 7n });
+    expect(hello).toMatchObject({ ...fields, protocol: 2, lane: PeerLane.CONTROL, sender: BigInt(id), receiver: 7n });
   });
 
   test("of a member is accepted, every other one gets its reason", () => {

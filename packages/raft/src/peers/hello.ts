@@ -9,10 +9,10 @@ import {
   PeerHelloSchema,
   PeerGoodbye_Reason as Reason,
 } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
+import { formats } from "@corvo/protocol/formats";
 import { BadFrame, bodyBytesMax, type OpenLane } from "./frame.js";
 
-/** The protocol's version, which is raised when older releases cannot read the frames any more. */
-const peerProtocol = 1;
+const { peerProtocol } = formats;
 const bootIdBytes = 16;
 
 /** What this node says about itself. It is read for each PeerHello, so its values may change. */

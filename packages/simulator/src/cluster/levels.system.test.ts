@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { isRefusal, Verb } from "@corvo/protocol";
+import { corvoVersion } from "@corvo/protocol/formats";
 import { coreUrl } from "@corvo/raft";
 import type { Levels } from "@corvo/replica";
 import { beforeAll, expect, test } from "vitest";
@@ -16,8 +17,7 @@ const waitMs = 8000;
 /** Two programs. In the later one, resuming a queue stands for a verb that is new. */
 const former: Levels = { max: 1, neededBy: () => 1, waitMs };
 const later: Levels = { max: 2, neededBy: ({ verb }) => (verb === Verb.RESUME_QUEUE ? 2 : 1), waitMs };
-const tooOld =
-  "ProgramTooOld: This version of Corvo is too old for the data: it supports engine level 1, but the data needs level 2. Upgrade Corvo.";
+const tooOld = `OtherVersion: This version of Corvo is too old for the data: a newer version wrote it with engine level 2, but Corvo ${corvoVersion} supports engine level 1. The data is unharmed.`;
 
 async function clusterOf(count: number, levels: Levels): Promise<Cluster> {
   const cluster = new Cluster({ seed: 1, core, founders: count, levels, syncMsMax: 1 });

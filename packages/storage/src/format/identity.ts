@@ -1,6 +1,7 @@
 // The file `identity`, which says which cluster, node and shard a data directory belongs to. It keeps a node from
-// starting on another node's data.
+// starting on another node's data. It also has the directory's storage format and engine level.
 
+import { assertFormat, corvoVersion, formats } from "@corvo/protocol/formats";
 import { checksum } from "./checksum.js";
 
 /** The identity of a data directory. It is chosen when the directory is created, and every file contains it. */
@@ -14,9 +15,6 @@ export interface StorageIdentity {
   salt: string;
 }
 
-/** The version of the data directory's layout and file formats. */
-const storageFormat = 1;
-
 /** Which store holds the log. */
 export type LogBackend = "segments" | "level";
 
@@ -25,23 +23,36 @@ export interface DirectoryIdentity extends StorageIdentity {
   log: LogBackend;
 }
 
+/** What a build must support to open a directory. */
+interface Requirement {
+  engineLevel: number;
+  /** The version of Corvo that created the directory, or that last raised its engine level. */
+  writtenBy: string;
+}
+
 /** Encodes an identity as one line of JSON and its CRC, so that people can read it and bit errors are detected. */
-export function encodeIdentity(identity: DirectoryIdentity): Uint8Array {
-  const { clusterId, nodeId, shard, salt, log } = identity;
-  const line = `${JSON.stringify({ format: storageFormat, clusterId, nodeId, shard, salt, log })}\n`;
+export function encodeIdentity(
+  { clusterId, nodeId, shard, salt, log }: DirectoryIdentity,
+  requirement: Requirement = { engineLevel: 1, writtenBy: corvoVersion },
+): Uint8Array {
+  const line = `${JSON.stringify({ format: formats.storage, ...requirement, clusterId, nodeId, shard, salt, log })}\n`;
   return Buffer.from(`${line}${checksum(Buffer.from(line)).toString(16).padStart(8, "0")}\n`);
 }
 
-/** Decodes an identity file, or returns a string that describes what is wrong with it. */
-export function decodeIdentity(bytes: Uint8Array): DirectoryIdentity | string {
+/** Returns undefined if the file is damaged. Throws `OtherVersion` if it has another storage format. */
+export function readIdentityFile(bytes: Uint8Array): (Requirement & { identity: DirectoryIdentity }) | undefined {
   const text = Buffer.from(bytes).toString("latin1");
   const end = text.indexOf("\n") + 1;
   if (end === 0 || text.slice(end) !== `${checksum(bytes.subarray(0, end)).toString(16).padStart(8, "0")}\n`)
-    return "the checksum is wrong";
-  const { format, ...identity } = JSON.parse(text.slice(0, end)) as DirectoryIdentity & { format: number };
-  if (format !== storageFormat)
-    return `its format is ${format}, but this version of Corvo reads format ${storageFormat}`;
-  return identity;
+    return undefined;
+  const { format, engineLevel, writtenBy, ...identity } = JSON.parse(text.slice(0, end));
+  assertFormat("storage", format, "the data directory", writtenBy);
+  return { engineLevel, writtenBy, identity };
+}
+
+/** Like `readIdentityFile`, but returns only the identity, or a string that describes the damage. */
+export function decodeIdentity(bytes: Uint8Array): DirectoryIdentity | string {
+  return readIdentityFile(bytes)?.identity ?? "the checksum is wrong";
 }
 
 export function checkIdentity(identity: StorageIdentity): void {

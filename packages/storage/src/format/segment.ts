@@ -4,7 +4,7 @@
 // that a torn write of a record cannot damage it. Bytes that are not listed are zero.
 //
 //      0  "CORVOSEG"            16  cluster ID (16 bytes)      48  salt (8 bytes)
-//      8  u16 version           32  u64 node ID                56  u64 allocated size, only in log segments
+//      8  u16 format            32  u64 node ID                56  u64 allocated size, only in log segments
 //     10  u8 purpose            40  u64 segment number       4092  u32 CRC of everything before it
 //     12  u32 shard
 //
@@ -22,11 +22,11 @@
 // payload, are never accepted as a record of this file. In the log, the chain's first link is the last record of the
 // previous segment. In other files, it is the header's CRC.
 
+import { formats } from "@corvo/protocol/formats";
 import { checksum, finishMix, mixWord } from "./checksum.js";
 
 export const segmentHeaderBytes = 4096;
 export const recordHeaderBytes = 24;
-const segmentVersion = 1;
 
 export type SegmentPurpose = "log" | "archive" | "spill" | "snapshot" | "backup";
 const purposes: readonly SegmentPurpose[] = ["log", "archive", "spill", "snapshot", "backup"];
@@ -107,7 +107,7 @@ export function aligned(offset: number, alignment: number): number {
 export function encodeSegmentHeader(identity: SegmentIdentity): Uint8Array {
   const bytes = Buffer.alloc(segmentHeaderBytes);
   bytes.write("CORVOSEG", 0, "latin1");
-  bytes.writeUInt16LE(segmentVersion, 8);
+  bytes.writeUInt16LE(formats.storage, 8);
   bytes[10] = purposes.indexOf(identity.purpose) + 1;
   bytes.writeUInt32LE(identity.shard, 12);
   bytes.write(identity.clusterId, 16, "hex");
@@ -135,14 +135,24 @@ export function headerProblem(bytes: Uint8Array, expected: SegmentIdentity): str
   return `the header belongs to another file: ${differs.map((key) => `${key} is ${found[key]}, not ${expected[key]}`).join(", ")}`;
 }
 
+/** Returns the storage format of an intact header of any version, and undefined for anything else. */
+export function formatOfSegment(bytes: Uint8Array): number | undefined {
+  const isIntact =
+    bytes.length >= segmentHeaderBytes &&
+    Buffer.from(bytes.subarray(0, 8)).toString("latin1") === "CORVOSEG" &&
+    seedOf(bytes) === checksum(bytes.subarray(0, segmentHeaderBytes - 4));
+  return isIntact ? bytes[8] | (bytes[9] << 8) : undefined;
+}
+
 /** Decodes a header, or returns a string that describes what is wrong with it. */
 export function decodeSegmentHeader(bytes: Uint8Array): SegmentIdentity | string {
   if (bytes.length < segmentHeaderBytes) return `the header is truncated after ${bytes.length} bytes`;
   const header = Buffer.from(bytes.buffer, bytes.byteOffset, segmentHeaderBytes);
   if (header.toString("latin1", 0, 8) !== "CORVOSEG") return "this is not a segment file: the magic number is missing";
   if (seedOf(header) !== checksum(header.subarray(0, segmentHeaderBytes - 4))) return "the header's checksum is wrong";
-  if (header.readUInt16LE(8) !== segmentVersion)
-    return `the version ${header.readUInt16LE(8)} of the header is unknown`;
+  // The version of a whole directory is checked first, so this file does not belong to the others.
+  if (header.readUInt16LE(8) !== formats.storage)
+    return `the header belongs to another file: its storage format is ${header.readUInt16LE(8)}, not ${formats.storage}`;
   const purpose = purposes[header[10] - 1];
   if (purpose === undefined) return `the purpose ${header[10]} of the header is unknown`;
   return {

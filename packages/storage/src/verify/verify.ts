@@ -1,6 +1,8 @@
 // Implements `corvo verify`, which checks a stopped node's data directory and says for each problem what is lost and
 // what to do.
 
+import { engineLevel } from "@corvo/protocol";
+import { assertDirectoryVersion, assertShardVersion } from "../directory-version.js";
 import { lockDirectory } from "../disk/directory-lock.js";
 import { type Disk, readWholeFile } from "../disk/disk.js";
 import { nodeDisk } from "../disk/node-disk.js";
@@ -27,19 +29,23 @@ export interface VerifyOptions {
 
 /**
  * Checks every file of a stopped node, record by record, in all its shards. Locks a directory that is given as a path. Throws
- * `DataDirectoryError` if a server is running on it.
+ * `DataDirectoryError` if a server is running on it, and `OtherVersion` if another version of Corvo has to check it.
  */
 export async function verifyDataDirectory(
   directory: Disk | string,
   options: VerifyOptions = {},
 ): Promise<VerifyReport> {
   const repair = options.repair === true;
-  if (typeof directory !== "string") return verify(directory, options.levelPath, repair);
+  if (typeof directory !== "string") {
+    await assertShardVersion(directory, engineLevel);
+    return verify(directory, options.levelPath, repair);
+  }
   const disk = nodeDisk(directory);
   const unlock = (await disk.exists(""))
     ? await lockDirectory(await rootOf(directory), repair ? "exclusive" : "shared")
     : () => {};
   try {
+    await assertDirectoryVersion(directory, engineLevel);
     const shards = await shardDirectories(disk);
     if (shards.length === 0) return await verify(disk, options.levelPath ?? `${directory}/log-level`, repair);
     const reports: VerifyReport[] = [];

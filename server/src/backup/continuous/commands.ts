@@ -45,7 +45,7 @@ export interface BucketRestore extends Omit<TimelineRestore, "nowMs"> {
   signal?: AbortSignal;
 }
 
-/** Throws `BackupError`, `RestoreRejected` or `ProgramTooOld`, and then leaves no data behind. */
+/** Throws `BackupError`, `RestoreRejected` or `OtherVersion`, and then leaves no data behind. */
 export async function restoreFromBucket(options: BucketOptions, request: BucketRestore): Promise<RestoredTimeline> {
   const bucket = new Bucket(options, systemClock);
   request.signal?.addEventListener("abort", () => bucket.close());

@@ -1,8 +1,10 @@
 // Runs a node's continuous backup. It finds or claims the cluster's timeline, watches for other servers that write to the same
 // bucket, and drives one `Uploader` for each shard.
+
 import { create } from "@bufbuild/protobuf";
 import { type ContinuousBackupStatus, ContinuousBackupStatusSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { refuse, repeat, sleep } from "@corvo/protocol";
+import { OtherVersion } from "@corvo/protocol/formats";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import type { BackgroundWork } from "../../util/idle.js";
@@ -158,7 +160,10 @@ export class ContinuousBackup implements BackgroundWork {
     const lagMs = Math.max(...uploaders.map((one) => one.lagMs));
     const slow = uploaders.some((one) => one.needsBase) ? "a base is still being uploaded" : "the bucket is too slow";
     const late = lagMs > lagMsMax ? `the backup is ${durationText(lagMs)} behind, because ${slow}` : "";
-    const problem = error instanceof BackupError ? `${error.message}; ${error.hint}` : (error?.message ?? late);
+    const problem =
+      error instanceof BackupError || error instanceof OtherVersion
+        ? `${error.message}; ${error.hint}`
+        : (error?.message ?? late);
     const timeline = this.claim?.number;
     return create(ContinuousBackupStatusSchema, { timeline, lagMs: BigInt(lagMs), problem: problem.slice(0, 400) });
   }

@@ -1,17 +1,20 @@
 // Compresses and encrypts the objects of a backup, in the thread pool.
 //
-// An object starts with a header: the format (8 bytes), a random salt (32), a value that identifies the key (8) and a CRC-32
-// of those (4). The checksum tells a damaged header from a wrong key. The rest is zstd inside AES-256-GCM, with a key and a
-// nonce that HKDF (RFC 5869) derives from the backup key and the salt. The object's path is authenticated too, so objects
-// cannot be swapped. That path does not include the bucket's prefix, so a backup can be copied elsewhere.
+// An object starts with a header: `CORVOBK` and a digit for the storage format (8 bytes), a random salt (32), a value that
+// identifies the key (8), a CRC-32 of those (4), the version of Corvo that wrote it (32) and a CRC-32 of that (4). The checksums
+// tell a damaged header from a wrong key or another format. The rest is zstd inside AES-256-GCM, with a key and a nonce that
+// HKDF (RFC 5869) derives from the backup key and the salt. The object's path is authenticated too, so objects cannot be
+// swapped. That path does not include the bucket's prefix, so a backup can be copied elsewhere.
+
 import { hkdfSync, randomBytes, subtle } from "node:crypto";
 import { promisify } from "node:util";
 import { constants, crc32, zstdCompress, zstdDecompress } from "node:zlib";
+import { assertFormat, corvoVersion, formats } from "@corvo/protocol/formats";
 import { objectBytesLimit } from "../../util/object-store.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
 
-const format = Buffer.from("CORVOBK1");
-const [saltAt, keyIdAt, checksumAt, headerBytes] = [8, 40, 48, 52];
+const format = Buffer.from(`CORVOBK${formats.storage.toString(36)}`);
+const [saltAt, keyIdAt, checksumAt, writerAt, writerChecksumAt, headerBytes] = [8, 40, 48, 52, 84, 88];
 /** zlib returns to the main thread after each chunk, and its default of 16 KiB would make that the main cost. */
 const chunkSize = 256 * 1024;
 /** The default level of 3 takes more than twice as long for payloads that hardly compress, and does not make them smaller. */
@@ -31,20 +34,26 @@ export async function encrypt(backupKey: Uint8Array, path: string, content: Uint
   const { key, cipher, keyId } = await derive(backupKey, salt, path);
   const header = Buffer.concat([format, salt, keyId], headerBytes);
   header.writeUInt32LE(crc32(header.subarray(0, checksumAt)), checksumAt);
+  header.write(corvoVersion, writerAt, writerChecksumAt - writerAt);
+  header.writeUInt32LE(crc32(header.subarray(writerAt, writerChecksumAt)), writerChecksumAt);
   const compressed = await promisify(zstdCompress)(content, { chunkSize, params: compression });
   return Buffer.concat([header, Buffer.from(await subtle.encrypt(cipher, key, compressed))]);
 }
 
-/** Throws `ObjectDamaged`, or a plain `BackupError` if the object needs another key or a newer version of Corvo. */
+/** Throws `ObjectDamaged`, `OtherVersion`, or a plain `BackupError` if the object needs another key. */
 export async function decrypt(backupKeys: readonly Uint8Array[], path: string, object: Uint8Array): Promise<Buffer> {
   const header = Buffer.from(object.subarray(0, headerBytes));
   const damaged = (): never => {
     throw new ObjectDamaged(path, "has been changed, or swapped with another object");
   };
-  if (header.length < headerBytes || header.readUInt32LE(checksumAt) !== crc32(header.subarray(0, checksumAt)))
-    damaged();
-  if (!format.equals(header.subarray(0, saltAt)))
-    throw new BackupError(`the backup's object ${path} has a newer format`, "upgrade Corvo");
+  const isIntact = (start: number, end: number): boolean =>
+    header.length >= end + 4 && header.readUInt32LE(end) === crc32(header.subarray(start, end));
+  if (!isIntact(0, checksumAt)) damaged();
+  const writtenBy = isIntact(writerAt, writerChecksumAt)
+    ? header.toString("utf8", writerAt, writerChecksumAt).replaceAll("\0", "")
+    : undefined;
+  assertFormat("storage", Number.parseInt(header.toString("latin1", saltAt - 1, saltAt), 36), "the backup", writtenBy);
+  if (writtenBy === undefined) damaged();
   for (const backupKey of backupKeys) {
     const { key, cipher, keyId } = await derive(backupKey, header.subarray(saltAt, keyIdAt), path);
     if (!keyId.equals(header.subarray(keyIdAt, checksumAt))) continue;

@@ -7,7 +7,9 @@
 //
 // A log object's name starts with its last index, so a listing can begin at the first object that contains a given entry.
 // Its random end keeps two servers from overwriting each other's entries. A digest would let outsiders test guesses of the content.
+
 import { hash, randomBytes } from "node:crypto";
+import { corvoVersion } from "@corvo/protocol/formats";
 import type { TermSpan } from "@corvo/raft";
 import type { LoggedEntry } from "@corvo/storage";
 import type { Bucket } from "./bucket.js";
@@ -35,6 +37,8 @@ export interface LogObject extends Moment {
 
 export interface LogContent {
   entries: LoggedEntry[];
+  /** The version of Corvo that uploaded the entries. `putLog` sets it. */
+  writtenBy?: string;
   /** The digest of the entry that precedes these entries, if it was known. */
   previous?: string;
   /** Identifies the log up to the last entry, even to a node that has deleted these entries. */
@@ -119,7 +123,7 @@ export class ShardHistory {
   }
 
   async putLog({ entries, ...header }: LogContent, timeMs: number): Promise<void> {
-    const line = `${JSON.stringify(header)}\n`;
+    const line = `${JSON.stringify({ writtenBy: corvoVersion, ...header })}\n`;
     const bytes = Buffer.allocUnsafeSlow(
       entries.reduce((sum, { data }) => sum + entryHeadBytes + data.length, line.length),
     );

@@ -1,6 +1,8 @@
 // Applies a shard's uploaded log to the engine of a restored base, and checks that it is one unbroken history.
+
 import { type Engine, InvariantBroken } from "@corvo/engine";
 import { EntryReader } from "@corvo/protocol";
+import { attributeVersion } from "@corvo/protocol/formats";
 import type { LoggedEntry } from "@corvo/storage";
 import { ObjectDamaged } from "./errors.js";
 import {
@@ -66,7 +68,7 @@ export class Replay {
     this.reached = [base];
   }
 
-  /** Awaits `afterObject` after each object. Throws `ObjectDamaged` or `ProgramTooOld`. */
+  /** Awaits `afterObject` after each object. Throws `ObjectDamaged` or `OtherVersion`. */
   async run(engine: Engine, afterObject: (bytes: number) => Promise<void>): Promise<void> {
     this.hasStarted = true;
     let count = 0;
@@ -82,7 +84,7 @@ export class Replay {
       if (object.first > this.indexMin && firstTimed && this.isTooLate(firstTimed)) return;
       this.compare(object, content, nextFirst);
       for (const entry of content.entries)
-        if (entry.index > engine.appliedIndex && !this.apply(engine, entry, object)) return;
+        if (entry.index > engine.appliedIndex && !this.apply(engine, entry, object, content)) return;
       if (object.index === engine.appliedIndex) {
         const { low, high } = content.stateHash ?? engine.stateHash;
         if (low !== engine.stateHash.low || high !== engine.stateHash.high)
@@ -99,14 +101,14 @@ export class Replay {
   }
 
   /** Returns false instead of applying an entry that is too late. */
-  private apply(engine: Engine, entry: LoggedEntry, { path }: LogObject): boolean {
+  private apply(engine: Engine, entry: LoggedEntry, { path }: LogObject, { writtenBy }: LogContent): boolean {
     try {
       if (!hasCommands(entry)) engine.skip(entry.index, entry.term);
       else if (this.isTooLate(entry)) return false;
       else engine.apply(entry.data, entry.index, entry.term);
       return true;
     } catch (cause) {
-      if (!(cause instanceof InvariantBroken)) throw cause;
+      if (!(cause instanceof InvariantBroken)) throw attributeVersion(cause, "the backup", writtenBy);
       throw new ObjectDamaged(path, `cannot be replayed: ${cause.message}`);
     }
   }

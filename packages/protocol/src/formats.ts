@@ -1,0 +1,86 @@
+// The versions of everything that Corvo stores or sends between its nodes, and the error for data of another version.
+// docs/operations/compatibility.md says what each version covers. This file imports nothing, so every thread can afford it.
+//
+// A reader checks the checksum first and the version second. A flipped bit in a version therefore counts as damage, and
+// intact data of another version never does. For that to work, the bytes that hold a version, its checksum and the
+// writer's name must stay where they are in all later formats.
+
+/** The version of this build, which it writes next to a format's version so that errors can name it. */
+export const corvoVersion = "0.5.0";
+
+/** Changes to the engine's state and commands do not need a new format. They need a new `engineLevel` (see `entry.ts`). */
+export const formats = {
+  /** All files of a data directory, backup files, and the objects of a continuous backup. */
+  storage: 2,
+  /** The envelope of a log entry. */
+  logEntry: 1,
+  /** Everything on the peer port: the handshake, Raft's messages, and copies of snapshots and archive records. */
+  peerProtocol: 2,
+  /** JSON exports of jobs. */
+  export: 1,
+  /** The CLI's `config.yaml` and `sign-ins.json`. A file without the field `format` has format 1. */
+  cliSettings: 1,
+} as const;
+
+/** Builds before the first release changed their formats without changing a version, so nothing of theirs can be read. */
+export const isPrerelease = (version: string): boolean => /^0\.[0-4]\./.test(version);
+
+export interface VersionMismatch {
+  /** What cannot be read, such as "the backup". */
+  subject: string;
+  /** What the two numbers count, such as "storage format". */
+  unit: string;
+  found: number;
+  supported: number;
+  /** The version of Corvo that wrote the data, if the data says so. */
+  writtenBy?: string;
+}
+
+/** The data is intact, but belongs to another version of Corvo. Whoever catches this must leave the data as it is. */
+export class OtherVersion extends Error {
+  override name = "OtherVersion";
+  /** The remedy, as a sentence without a capital letter and a full stop. */
+  readonly hint: string;
+
+  constructor(readonly mismatch: VersionMismatch) {
+    const { subject, unit, found, supported, writtenBy } = mismatch;
+    const isNewer = found > supported;
+    const writer = writtenBy ? `Corvo ${writtenBy}` : isNewer ? "a newer version" : "a version before 0.5.0";
+    super(
+      `This version of Corvo is too ${isNewer ? "old" : "new"} for ${subject}: ${writer} wrote it with ${unit} ${found}, but Corvo ${corvoVersion} supports ${unit} ${supported}. The data is unharmed.`,
+    );
+    this.hint = isNewer
+      ? `use ${writer}${writtenBy ? " or later" : " of Corvo"}`
+      : "open it with the version that wrote it, export the jobs as JSON, and import them into a new server";
+  }
+
+  /** The message and the remedy, for places that have no separate hint. */
+  get explanation(): string {
+    return `${this.message} To continue, ${this.hint}.`;
+  }
+}
+
+const units = {
+  storage: "storage format",
+  logEntry: "log entry format",
+  peerProtocol: "cluster protocol",
+  export: "export format",
+  cliSettings: "settings format",
+};
+
+/** Throws `OtherVersion` unless `found` is this build's version of the format. Check the data's checksum first. */
+export function assertFormat(format: keyof typeof formats, found: number, subject: string, writtenBy?: string): void {
+  if (found !== formats[format])
+    throw new OtherVersion({ subject, unit: units[format], found, supported: formats[format], writtenBy });
+}
+
+/** Throws `OtherVersion` if the data needs a higher engine level than `levelMax`. */
+export function assertLevel(found: number, levelMax: number, subject: string, writtenBy?: string): void {
+  if (found > levelMax)
+    throw new OtherVersion({ subject, unit: "engine level", found, supported: levelMax, writtenBy });
+}
+
+/** Adds the subject and the writer to an `OtherVersion` from code that does not know them. Returns other errors as they are. */
+export function attributeVersion(cause: unknown, subject: string, writtenBy: string | undefined): unknown {
+  return cause instanceof OtherVersion ? new OtherVersion({ ...cause.mismatch, subject, writtenBy }) : cause;
+}
