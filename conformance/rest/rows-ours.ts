@@ -52,6 +52,12 @@ export const oursRows: readonly Row[] = [
         status: 400,
         error: /state.*completed/,
       },
+      {
+        what: "no state",
+        body: { jobs: [{ job_id: `job_${"0".repeat(26)}` }] },
+        status: 400,
+        error: /state.*completed/,
+      },
     ],
   },
   {

@@ -32,8 +32,8 @@ type BackedUpJob struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The name of the job's queue.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The job's state.
-	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	// The job's state. It is required.
+	State JobState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.JobState" json:"state,omitempty"`
 	// When the job finished, in Unix milliseconds. It is not used for an unfinished job.
 	EndedMs       uint64 `protobuf:"varint,4,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -84,11 +84,11 @@ func (x *BackedUpJob) GetQueue() string {
 	return ""
 }
 
-func (x *BackedUpJob) GetState() string {
+func (x *BackedUpJob) GetState() JobState {
 	if x != nil {
 		return x.State
 	}
-	return ""
+	return JobState_JOB_STATE_UNSPECIFIED
 }
 
 func (x *BackedUpJob) GetEndedMs() uint64 {
@@ -443,11 +443,11 @@ var File_corvo_v1_undelete_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_undelete_proto_rawDesc = "" +
 	"\n" +
-	"\x17corvo/v1/undelete.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\"\xb7\x02\n" +
+	"\x17corvo/v1/undelete.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x1cgoogle/api/annotations.proto\"\xf3\x01\n" +
 	"\vBackedUpJob\x12t\n" +
 	"\x06job_id\x18\x01 \x01(\tB]\x8a\xb5\x18Y@\x03X\x01`@\x92\x01\x10job_[0-9a-f]{26}\xaa\x01=Invalid job_id %: use job_ followed by 26 hexadecimal digits.R\x05jobId\x12\x1f\n" +
-	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xc0\x02R\x05queue\x12l\n" +
-	"\x05state\x18\x03 \x01(\tBV\x8a\xb5\x18RX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduledR\x05state\x12#\n" +
+	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xc0\x02R\x05queue\x12(\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateR\x05state\x12#\n" +
 	"\bended_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\aendedMs\"j\n" +
 	"\x16FindMissingJobsRequest\x122\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.corvo.v1.BackedUpJobB\a\x8a\xb5\x18\x03h\xe8\aR\x04jobs\x12\x1c\n" +
@@ -501,19 +501,21 @@ var file_corvo_v1_undelete_proto_goTypes = []any{
 	(*UndeleteJobsRequest)(nil),     // 3: corvo.v1.UndeleteJobsRequest
 	(*UndeletedJob)(nil),            // 4: corvo.v1.UndeletedJob
 	(*UndeleteJobsResponse)(nil),    // 5: corvo.v1.UndeleteJobsResponse
+	(JobState)(0),                   // 6: corvo.v1.JobState
 }
 var file_corvo_v1_undelete_proto_depIdxs = []int32{
-	0, // 0: corvo.v1.FindMissingJobsRequest.jobs:type_name -> corvo.v1.BackedUpJob
-	4, // 1: corvo.v1.UndeleteJobsResponse.jobs:type_name -> corvo.v1.UndeletedJob
-	1, // 2: corvo.v1.UndeleteService.FindMissingJobs:input_type -> corvo.v1.FindMissingJobsRequest
-	3, // 3: corvo.v1.UndeleteService.UndeleteJobs:input_type -> corvo.v1.UndeleteJobsRequest
-	2, // 4: corvo.v1.UndeleteService.FindMissingJobs:output_type -> corvo.v1.FindMissingJobsResponse
-	5, // 5: corvo.v1.UndeleteService.UndeleteJobs:output_type -> corvo.v1.UndeleteJobsResponse
-	4, // [4:6] is the sub-list for method output_type
-	2, // [2:4] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	6, // 0: corvo.v1.BackedUpJob.state:type_name -> corvo.v1.JobState
+	0, // 1: corvo.v1.FindMissingJobsRequest.jobs:type_name -> corvo.v1.BackedUpJob
+	4, // 2: corvo.v1.UndeleteJobsResponse.jobs:type_name -> corvo.v1.UndeletedJob
+	1, // 3: corvo.v1.UndeleteService.FindMissingJobs:input_type -> corvo.v1.FindMissingJobsRequest
+	3, // 4: corvo.v1.UndeleteService.UndeleteJobs:input_type -> corvo.v1.UndeleteJobsRequest
+	2, // 5: corvo.v1.UndeleteService.FindMissingJobs:output_type -> corvo.v1.FindMissingJobsResponse
+	5, // 6: corvo.v1.UndeleteService.UndeleteJobs:output_type -> corvo.v1.UndeleteJobsResponse
+	5, // [5:7] is the sub-list for method output_type
+	3, // [3:5] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_undelete_proto_init() }
@@ -521,6 +523,7 @@ func file_corvo_v1_undelete_proto_init() {
 	if File_corvo_v1_undelete_proto != nil {
 		return
 	}
+	file_corvo_v1_job_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

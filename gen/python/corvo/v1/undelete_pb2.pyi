@@ -1,4 +1,5 @@
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.v1 import job_pb2 as _job_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf.internal import containers as _containers
 from google.protobuf import descriptor as _descriptor
@@ -16,9 +17,9 @@ class BackedUpJob(_message.Message):
     ENDED_MS_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     queue: str
-    state: str
+    state: _job_pb2.JobState
     ended_ms: int
-    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[str] = ..., ended_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., ended_ms: _Optional[int] = ...) -> None: ...
 
 class FindMissingJobsRequest(_message.Message):
     __slots__ = ()

@@ -973,7 +973,6 @@ export const OutputChunkRules = /*@__PURE__*/ (() => ({
 export const BackedUpJobRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true, maxLength: 64, pattern: "job_[0-9a-f]{26}", refusal: "Invalid job_id %: use job_ followed by 26 hexadecimal digits.", names: 3 },
   queue: { ...noRules, maxLength: 320, names: 2 },
-  state: { ...noRules, required: true, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled"] },
 }))();
 
 export const ChainStepRules = /*@__PURE__*/ (() => ({

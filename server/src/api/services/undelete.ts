@@ -3,6 +3,7 @@
 import { jobStateNames } from "@corvo/engine";
 import type { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { parseJobId } from "@corvo/protocol";
+import { rejected } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -10,6 +11,11 @@ import type { ServiceDeps } from "./deps.js";
 
 export const undeleteService = (deps: ServiceDeps): Handlers<typeof UndeleteService> => ({
   async findMissingJobs({ jobs }, context) {
+    const unknown = jobs.findIndex(({ state }) => !jobStateNames[state]);
+    if (unknown >= 0)
+      throw rejected("INVALID_VALUE", `The field "state" must be one of ${jobStateNames.slice(1).join(", ")}.`, {
+        field: `jobs[${unknown}].state`,
+      });
     const ids = jobs.map(({ jobId }) => jobId);
     const existing = await existingJobs(deps, ids);
     const reads = readsOf(deps, callOf(context));
@@ -17,8 +23,7 @@ export const undeleteService = (deps: ServiceDeps): Handlers<typeof UndeleteServ
     const expired: number[] = [];
     for (const [i, { jobId, queue, state, endedMs }] of jobs.entries()) {
       if (existing.has(jobId)) continue;
-      const stateNumber = (jobStateNames as readonly string[]).indexOf(state);
-      (reads.hasExpired(queue, stateNumber, Number(endedMs), deps.nowMs()) ? expired : missing).push(i);
+      (reads.hasExpired(queue, state, Number(endedMs), deps.nowMs()) ? expired : missing).push(i);
     }
     const shardLogIndexes = deps.shards.map(({ replica }) => BigInt(replica.engine.appliedIndex));
     return { missing, expired, clusterId: deps.clusterId, shardLogIndexes };

@@ -10,13 +10,15 @@ import type { State } from "../../core/state.js";
 import { decode } from "../../core/tables/bytes.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { finishedSeqs } from "../dependencies/lookups.js";
+import { usesSteps } from "../steps/tables.js";
 import { undeleteHoldRules } from "./approval.js";
 import { idsToLookUp, offerFinished, offerUnfinished, readCopy } from "./copies.js";
 import { hasExpired, latestUndelete, undeleteJobs } from "./restore.js";
-import { holdStoppedChild } from "./workflows.js";
+import { findMissingChildren, holdStoppedChild, missingChildren } from "./workflows.js";
 
 export const undelete = defineFeature({
-  tables: [latestUndelete],
+  tables: [latestUndelete, missingChildren],
+  watchedFlags: [usesSteps],
   holds: [undeleteHoldRules],
   commands: [command(UndeleteService.method.undeleteJobs, undeleteJobs)],
   queries: {
@@ -44,6 +46,7 @@ export const undelete = defineFeature({
     finishedJobDeleted(s, job) {
       offerFinished(s, job, findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!);
     },
+    jobRemoved: (s, row) => findMissingChildren(s, row)?.remove(),
     revived: (s, row, _request, job, queue) => holdStoppedChild(s, row, job, queue),
     queueDestroyed: offerFinishedJobsOf,
   },

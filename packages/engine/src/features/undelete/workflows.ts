@@ -15,6 +15,7 @@ import { perCommand } from "../../core/feature.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
 import { findJob, liveJobRow, notFound, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { defineTable, type RowIn } from "../../core/table.js";
 import { decode, encodeUtf8, numericKey, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
@@ -150,7 +151,7 @@ function joinChildren(run: Run): void {
   // Dormant calls continue with the job's next lease. Its handler then suspends it again.
   if (journal.dormant > 0 && s.jobs.hasFlag(row, suspendedFlag)) resume(s, row);
   if (missing === 0) return void release(s, row, UndeleteCause.MISSING_CHILDREN);
-  journal.needed = missing; // The job cannot be suspended while it has this hold, so the column is free.
+  missingChildren.findOrAdd(s, journal.namespace, numericKey(s.jobs.seq(row))).count = missing;
   withoutIntervention(s, row, () => holdFor(s, row, UndeleteCause.MISSING_CHILDREN));
 }
 
@@ -180,8 +181,19 @@ export function adoptChildrenLater(s: State, row: number): void {
 /** Ends the hold of a parent if this job, finished or not, is the last of its deleted children to come back. */
 export function countReturnedChild(s: State, job: ArchivedJobReader, queue: Queue): void {
   const { run, call } = originOf(s, job, queue) ?? {};
-  if (run && call?.isDormant && findHold(s, run.row, UndeleteCause.MISSING_CHILDREN) && --run.journal.needed <= 0)
-    release(s, run.row, UndeleteCause.MISSING_CHILDREN);
+  if (!run || !call?.isDormant || !findHold(s, run.row, UndeleteCause.MISSING_CHILDREN)) return;
+  const missing = findMissingChildren(s, run.row);
+  if (missing !== undefined && --missing.count > 0) return;
+  missing?.remove();
+  release(s, run.row, UndeleteCause.MISSING_CHILDREN);
+}
+
+/** One row for each job that came back before some of its children. The key is the job's sequence number. */
+export const missingChildren = defineTable({ kind: 44, owner: "namespace", integers: ["count"] });
+
+export function findMissingChildren(s: State, row: number): RowIn<typeof missingChildren> | undefined {
+  if (missingChildren.count(s) === 0) return undefined;
+  return missingChildren.find(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
 }
 
 /** Marks the calls below a job whose children have finished, because a deletion cancels descendants at every depth. */
