@@ -12,8 +12,8 @@ import { logVerbOf } from "./wire/commands.js";
 
 /**
  * One file of logs per engine level, from random programs with all verbs. Replaying them must result in the recorded
- * state. While the level is not released, `npm run record:golden` records its file again. Afterwards, a change of
- * behaviour needs a new level with its own file, and apply must check the level of the entry.
+ * state and bytes. If this test fails, your change needs a new engine level, for which `npm run record:golden` adds a
+ * file. See "Compatibility" in CONTRIBUTING.md.
  */
 const folder = new URL("../testdata/", import.meta.url);
 const current = `level-${engineLevel}.json`;
@@ -38,10 +38,8 @@ function golden(): GoldenLog[] {
 }
 
 test("golden logs replay to their recorded state", () => {
-  for (const log of golden()) {
-    const { stateHash, contentDigest } = log;
-    expect({ seed: log.seed, ...replayGolden(log) }).toEqual({ seed: log.seed, stateHash, contentDigest });
-  }
+  for (const { entries, ...recorded } of golden())
+    expect({ seed: recorded.seed, ...replayGolden({ entries }) }).toEqual(recorded);
 });
 
 test("golden logs hold every verb that random programs have", () => {

@@ -1,5 +1,6 @@
 // Records and replays golden logs, which detect any change in what the engine does with an existing log.
 
+import { createHash } from "node:crypto";
 import { Model } from "./model/model.js";
 import { ProgramRunner } from "./program-runner.js";
 import { sentBack } from "./sent-back.js";
@@ -11,6 +12,8 @@ export interface GoldenLog {
   seed: number;
   stateHash: { low: number; high: number };
   contentDigest: string;
+  /** A digest of the bytes that the engine stores: its snapshot, and the records and values in its archive. */
+  storedBytes: string;
   /** Each entry's index, and its bytes in base64. */
   entries: [index: number, entry: string][];
 }
@@ -31,19 +34,21 @@ export function recordGolden(seed: number, program: readonly Step[]): GoldenLog 
     player.model.begin(index, clockMs);
     subject.purge(index, clockMs, { endedBeforeMs: player.model.state.nowMs - 60_000 });
   });
-  const { low, high, content } = subject.digest();
   const entries = subject.log.map(({ index, bytes }): [number, string] => [
     index,
     Buffer.from(bytes).toString("base64"),
   ]);
-  return { seed, stateHash: { low, high }, contentDigest: String(content), entries };
+  return { seed, ...replayGolden({ entries }), entries };
 }
 
 /** Replays a log with the current code, and returns the hashes of the resulting state. */
-export function replayGolden({ entries }: GoldenLog): Pick<GoldenLog, "stateHash" | "contentDigest"> {
+export function replayGolden({ entries }: Pick<GoldenLog, "entries">): Omit<GoldenLog, "seed" | "entries"> {
   const subject = new Subject();
   for (const [index, entry] of entries)
     subject.applyBytes({ index, clockMs: 0, commands: [] }, Buffer.from(entry, "base64"), 1);
   const { low, high, content } = subject.digest();
-  return { stateHash: { low, high }, contentDigest: String(content) };
+  const stored = createHash("sha256");
+  for (const chunk of subject.cut().read()) stored.update(chunk);
+  for (const { bytes } of [...subject.archive.records, ...subject.archive.values]) stored.update(bytes);
+  return { stateHash: { low, high }, contentDigest: String(content), storedBytes: stored.digest("hex") };
 }

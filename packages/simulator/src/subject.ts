@@ -363,15 +363,17 @@ export class Subject {
   cut(): SubjectCut {
     const cut = this.#engine.cut();
     const archive = this.archive.copy();
+    const read = (): Uint8Array[] => {
+      const chunks: Uint8Array[] = [];
+      for (let chunk = cut.next(); chunk; chunk = cut.next()) chunks.push(chunk);
+      cut.release();
+      return chunks;
+    };
     return {
       index: this.#engine.appliedIndex,
       digest: this.digest(),
-      restore: async () => {
-        const chunks: Uint8Array[] = [];
-        for (let chunk = cut.next(); chunk; chunk = cut.next()) chunks.push(chunk);
-        cut.release();
-        return new Subject(await Engine.restore(optionsFor(archive), oneByOne(chunks)), archive);
-      },
+      read,
+      restore: async () => new Subject(await Engine.restore(optionsFor(archive), oneByOne(read())), archive),
     };
   }
 
@@ -415,6 +417,8 @@ export function digestOf(engine: Engine) {
 export interface SubjectCut {
   index: number;
   digest: unknown;
+  /** Reads the snapshot now. Call either this or `restore`, once. */
+  read(): Uint8Array[];
   /** Reads the snapshot now, and restores an engine from it. */
   restore(): Promise<Subject>;
 }
