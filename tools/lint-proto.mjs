@@ -16,7 +16,7 @@ const checks = [
   },
   {
     args: ["breaking", "proto", "--against", releasedApi],
-    help: "clients of the newest release would break; add a new field or method instead",
+    help: "clients, nodes or stored data of the newest release would break; add a new field or method instead",
   },
 ];
 

@@ -84,3 +84,11 @@ test("a field that v0.3 did not have is guarded by the image of the newest relea
   expect(complaints(change)).toBe("");
   expect(complaints(change, "proto/baseline/released.binpb")).toMatch(/"fence" on message "AckRequest" was deleted/);
 });
+
+test("the image of the newest release guards the internal messages too", () => {
+  const image = fromBinary(FileDescriptorSetSchema, readFileSync(current));
+  image.file.find(({ name }) => name === "corvo/internal/v1/log.proto")!.messageType[0].field[0].number += 50_000;
+  const path = join(temporary, "internal.binpb");
+  writeFileSync(path, toBinary(FileDescriptorSetSchema, image));
+  expect(buf("breaking", path, "--against", "proto/baseline/released.binpb").output).toMatch(/log\.proto.*was deleted/);
+});

@@ -1,0 +1,208 @@
+// Fills a server with data that uses every feature. When you add a table or a command to the engine, use it here.
+// releases.test.ts finishes the jobs, and has to work for the recordings of earlier releases too.
+import { writeFileSync } from "node:fs";
+import { Undelete } from "@corvo/server";
+import type { TestServer } from "../../server/test/harness.js";
+import { Api } from "./api.js";
+import { adminPassword } from "./recordings.js";
+import { hourMs, large, withWorker } from "./workflows.js";
+
+/** What a test needs to know about a recording. */
+export interface Scenario {
+  /** The IDs of the jobs in the namespace `default`, by a name that says what is special about them. */
+  jobs: Record<string, string>;
+  /** The leases of the running jobs. */
+  leases: { job_id: string; fence: number }[];
+  /** An API key of the namespace `acme`. */
+  tenantKey: string;
+  /** The reads that show the data. See `describe`. */
+  paths: string[];
+}
+
+/** `scratchFile` is a path for a temporary backup. */
+export async function fill(server: TestServer, scratchFile: string): Promise<Scenario> {
+  const api = new Api(server);
+  const scenario: Scenario = { jobs: {}, leases: [], tenantKey: "", paths: [] };
+  await addAccess(api, scenario);
+  await addSettings(api, scenario);
+  await addUndeletedJobs(api, scenario, scratchFile);
+  await addWorkflows(api, scenario);
+  await addFinishedJobs(api, scenario);
+  await addLinkedJobs(api, scenario);
+  await addWaitingJobs(api, scenario);
+  await addRunningJobs(api, scenario);
+  for (const id of Object.values(scenario.jobs)) scenario.paths.push(`jobs/${id}`, `jobs/${id}/steps`);
+  return scenario;
+}
+
+async function addAccess(api: Api, scenario: Scenario): Promise<void> {
+  await api.post("namespaces", { name: "acme" });
+  await api.put("namespaces/acme/rate-limit", { read_rps: 900, read_burst: 900, write_rps: 900, write_burst: 900 });
+  await api.post("auth/roles", { name: "painter", permissions: [{ resource: "queues", actions: ["read", "pause"] }] });
+  const key = await api.post("auth/keys", { name: "acme-app", namespace: "acme", role: "app" });
+  await api.post(`auth/keys/${key.key_hash}/roles`, { role: "painter" });
+  await api.post("auth/keys", { name: "scoped", role: "worker", queue_scope: "mail.*" });
+  const { rest, url } = api.server;
+  const ofBrowser = { "Content-Type": "application/json", Origin: url };
+  const session = await rest.post("auth/session", { key: adminPassword }, ofBrowser);
+  await rest.call("DELETE", "auth/session", undefined, {
+    ...ofBrowser,
+    Cookie: session.headers["set-cookie"]![0].split(";")[0],
+  });
+  const job = await new Api(api.server, "acme").add("tenant", { payload: large });
+  scenario.tenantKey = key.api_key;
+  scenario.paths.push("namespaces", "auth/roles", "auth/keys", `acme jobs/${job}`);
+}
+
+async function addSettings(api: Api, { paths }: Scenario): Promise<void> {
+  // Nothing listens on this port, so the deliveries stay in the outbox.
+  await api.post("webhooks", { url: "http://localhost:9/hook", events: ["dead"], secret: "s", all_namespaces: true });
+  await api.post("webhooks/callback-secret/set", { secret: "a-secret-for-the-recorded-callbacks" });
+  await api.post("subscriptions", { url: "http://localhost:9/jobs", queues: ["unused"] });
+  await api.post("approval-policies", { name: "reviews", queue: "reviewed" });
+  await api.post("budgets", { scope: "queue", target: "costly", daily_usd: 1, on_exceed: "hold" });
+  await api.post("budgets", { scope: "global", daily_usd: 1000 });
+  await api.put("limits/customer", { queues: ["limited"], concurrency: 1, rate: 1, period_ms: 60_000 });
+  await api.post("limits/customer/keys", { key: "large", concurrency: 5 });
+  await api.post("queues/limited/weight", { group: "acme", weight: 3 });
+  await api.post("queues/plain/concurrency", { max: 5 });
+  await api.post("queues/plain/throttle", { rate: 100, window_ms: 1000 });
+  await api.post("queues/plain/retention", { completed_ms: 1000 * hourMs });
+  await api.post("queues/plain/text-index", { enabled: true });
+  await api.post("queues/-/patterns/paused.*/pause");
+  await api.put("schedules/yearly", { cron: "0 9 1 1 *", timezone: "Europe/Lisbon", job: { queue: "cron" } });
+  await api.put("schedules/hourly", { cron: "@every 1h", job: { queue: "hourly" } });
+  await api.put("schedule-sets/app", { schedules: [{ name: "weekly", cron: "@every 168h", job: { queue: "cron" } }] });
+  paths.push("webhooks", "subscriptions", "approval-policies", "budgets", "limits", "schedules", "queues");
+}
+
+async function addWorkflows(api: Api, { jobs }: Scenario): Promise<void> {
+  await withWorker(api.server.url, async () => {
+    const start = async (queue: string, openStep: string, state = "scheduled"): Promise<void> => {
+      jobs[queue] = await api.add(queue);
+      await api.until(jobs[queue], state, openStep);
+    };
+    await start("order", "cooling-off");
+    await api.post("signals", { job_id: jobs.order, name: "early", value: "unread" });
+    await start("invoice", "paid");
+    await start("article", "review", "held");
+    await start("trip", "wait-for-flights");
+    await start("rental", "pick-up");
+    await api.post(`jobs/${jobs.rental}/cancel`);
+    await api.until(jobs.rental, "scheduled", "settlement");
+
+    jobs.report = await api.add("report");
+    await api.until(jobs.report, "scheduled");
+    const calls: Record<string, string>[] = (await api.get(`jobs/${jobs.report}/steps`)).steps;
+    [jobs.quickPart, jobs.slowPart] = calls.map((call) => call.child_job_id).sort();
+    await api.until(jobs.quickPart, "completed");
+    await api.until(jobs.slowPart, "scheduled", "rest");
+
+    await start("reminder", "pause");
+    await api.post(`jobs/${jobs.reminder}/cancel`, { force: true });
+    await api.until(jobs.reminder, "cancelled");
+  });
+  await api.post(`jobs/${jobs.reminder}/retry`, { from_start: true });
+}
+
+async function addFinishedJobs(api: Api, { jobs, paths }: Scenario): Promise<void> {
+  jobs.completed = await api.add("plain", { payload: large, tags: { tenant: "acme" }, idempotency_key: "once" });
+  const lease = await api.take("plain");
+  await api.post("output", { chunks: [{ ...lease, entries: [{ kind: "log", text: "Done" }] }] });
+  await api.post(`ack/${jobs.completed}`, { result: large, usage: { cost_usd: 0.5, model: "small" } });
+  jobs.dead = await api.add("plain", { max_retries: 1 });
+  await api.take("plain");
+  await api.post(`fail/${jobs.dead}`, { error: "card declined", backtrace: large });
+  jobs.cancelled = await api.add("plain");
+  await api.post("jobs/bulk", { action: "cancel", job_ids: [jobs.cancelled], async: true });
+  const deleted = await api.add("plain");
+  await api.take("plain");
+  await api.post(`ack/${deleted}`);
+  await api.call("DELETE", `jobs/${deleted}`);
+  await api.post("schedules/yearly/run");
+  jobs.fromSchedule = (await api.take("cron"))!.job_id;
+  await api.post(`ack/${jobs.fromSchedule}`);
+  paths.push("errors", "bulk");
+}
+
+async function addLinkedJobs(api: Api, { jobs, paths }: Scenario): Promise<void> {
+  const batch = { jobs: [{ queue: "linked" }, { queue: "linked" }], batch: { callback_queue: "callbacks" } };
+  [jobs.firstOfBatch, jobs.lastOfBatch] = (await api.post("enqueue/batch", batch)).job_ids;
+  await api.take("linked");
+  await api.post(`ack/${jobs.firstOfBatch}`);
+  const steps = ["chain-start", "linked", "chain-end"].map((queue) => ({ queue }));
+  jobs.chain = await api.add("chain-start", { chain: { steps } });
+  await api.take("chain-start");
+  await api.post(`ack/${jobs.chain}`);
+  jobs.dependent = await api.add("linked", { depends_on: [jobs.lastOfBatch] });
+  jobs.child = await api.add("linked", { parent_id: jobs.dependent });
+  jobs.firstInSequence = await api.add("linked", { flow: { sequence: { key: "account-7" } } });
+  jobs.secondInSequence = await api.add("linked", { flow: { sequence: { key: "account-7" } } });
+  paths.push("batches", "chains", `jobs/${jobs.dependent}/dependencies`);
+}
+
+async function addWaitingJobs(api: Api, { jobs }: Scenario): Promise<void> {
+  jobs.retrying = await api.add("plain", { retry_base_delay: "10m", retry_max_delay: "10m" });
+  await api.take("plain");
+  await api.post(`fail/${jobs.retrying}`, { error: "timeout" });
+  const options = { payload: large, priority: "high", expire_after: "100h", time_limit_ms: hourMs };
+  jobs.pending = await api.add("plain", { ...options, unique_key: "only", unique_period: 36_000 });
+  jobs.delayed = await api.add("plain", { delay_ms: hourMs, callback_url: "http://localhost:9/done" });
+  jobs.held = await api.add("plain");
+  await api.post(`jobs/${jobs.held}/hold`, { note: "looks odd" });
+  jobs.paused = await api.add("paused.mail");
+
+  jobs.agent = await api.add("agents", { agent: { max_iterations: 5, max_cost_usd: 2 } });
+  await api.take("agents");
+  await api.post(`ack/${jobs.agent}`, { agent_status: "continue", checkpoint: { turn: 1 }, usage: { cost_usd: 0.1 } });
+  jobs.expensive = await api.add("costly");
+  await api.take("costly");
+  await api.post(`ack/${jobs.expensive}`, { usage: { cost_usd: 2 } });
+  jobs.overBudget = await api.add("costly");
+  await api.take("costly");
+
+  const flow = { group: "acme", limits: [{ name: "customer", key: "acme" }] };
+  jobs.withinLimit = await api.add("limited", { flow });
+  jobs.overLimit = await api.add("limited", { flow });
+  await api.take("limited");
+  await api.post(`ack/${jobs.withinLimit}`);
+}
+
+async function addRunningJobs(api: Api, { jobs, leases }: Scenario): Promise<void> {
+  jobs.active = await api.add("running", { checkpoint: { page: large } });
+  const { job_id, fence } = await api.post("fetch", { queues: ["running"], worker_id: "w1", timeout: 60 });
+  const lease = { job_id, fence };
+  leases.push(lease);
+  await api.post("output", { chunks: [{ ...lease, entries: Array(5).fill({ kind: "log", text: large }) }] });
+  await api.post("steps", { updates: [{ ...lease, steps: [{ name: "ask-model", reserve_usd: 0.5 }] }] });
+  const slowly = [await api.add("linked"), await api.add("linked")];
+  await api.post("jobs/bulk", { action: "cancel", job_ids: slowly, spread_ms: hourMs });
+  await api.post("workers/w1/quiet");
+}
+
+/** Deletes a parent and its child, and brings back only the parent, which is then held. */
+async function addUndeletedJobs(api: Api, { jobs }: Scenario, backupFile: string): Promise<void> {
+  jobs.undeleted = await api.add("mistake");
+  const steps = [{ name: "child", call: { job: { queue: "mistake.child", payload: {} } } }];
+  await api.post("steps", { updates: [{ ...(await api.take("mistake")), steps, suspend: { steps: ["child"] } }] });
+  writeFileSync(backupFile, await api.download("admin/backup?format=archive"));
+  for (const queue of ["mistake.child", "mistake"]) await api.post(`queues/${queue}/pause`);
+  const [{ child_job_id: child }] = (await api.get(`jobs/${jobs.undeleted}/steps`)).steps;
+  for (const id of [child, jobs.undeleted]) await api.call("DELETE", `jobs/${id}`);
+  const found = await api.post("admin/missing-jobs");
+  const undelete = await Undelete.read(backupFile, {
+    live: {
+      clusterId: found.cluster_id,
+      shardLogIndexes: found.shard_log_indexes,
+      findMissing: async (_namespace, copies) => ({ missing: [...copies.keys()], expired: [] }),
+      async sendCopies(_namespace, copies) {
+        const sent = await api.post("admin/undelete", { copies: copies.map((c) => Buffer.from(c).toString("base64")) });
+        return { handled: sent.handled, jobs: [], knownIndex: 0 };
+      },
+    },
+    selection: { namespace: "default", queues: [], ids: [jobs.undeleted], states: [] },
+    signal: new AbortController().signal,
+    onProgress() {},
+  });
+  await undelete.send(() => {}).finally(() => undelete.close());
+}
