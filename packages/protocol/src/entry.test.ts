@@ -85,5 +85,5 @@ test("an entry of a later version is not read", () => {
     return () => new EntryReader().read(w.copy());
   };
   expect(read({ version: 2, engineLevel: 1 })).toThrow("a newer version wrote it with log entry format 2");
-  expect(read({})).toThrow("version 0");
+  expect(read({})).toThrow("log entry format 0");
 });
