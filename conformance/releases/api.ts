@@ -41,6 +41,7 @@ export class Api {
       const isOpen = steps.some((step: Record<string, string>) => step.name === openStep && step.state === "open");
       if (job.state === state && (isOpen || openStep === undefined)) return;
       if (performance.now() > endMs) throw new Error(`the job is not ${state}: ${JSON.stringify({ job, steps })}`);
+      this.server.clock.jump(5); // A rollback starts with a timer.
     }
   }
 
@@ -52,7 +53,7 @@ export class Api {
 }
 
 /** The fields that describe the running server or its position in the log, and not its data. */
-const transient = new Set(["log_index", "cursor", "trend", "in_per_second", "out_per_second"]);
+const transient = new Set(["log_index", "cursor", "lease_expires_at", "trend", "in_per_second", "out_per_second"]);
 
 /** Returns the responses for these paths. A path in another namespace starts with its name and a space. */
 export async function describe(server: TestServer, paths: readonly string[]): Promise<Record<string, unknown>> {

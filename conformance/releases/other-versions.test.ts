@@ -131,6 +131,7 @@ describe.each([
       await failedStart(data, { "raft-bind": `127.0.0.1:${await freePort()}`, join: "http://127.0.0.1:9" }),
     ).toMatch(error);
     const live = await serve(withoutSearch);
+    const { clusterId } = JSON.parse(readFileSync(join(data, "identity"), "utf8").split("\n")[0]);
     const commands = [
       `verify ${data}`,
       `verify ${data} --repair`,
@@ -139,11 +140,11 @@ describe.each([
       `restore ${bucket} --data-dir ${root}/new`,
       `verify ${backup}`,
       `verify ${bucket}`,
-      `undelete ${backup} --queue mail --yes --server ${live.url}`,
+      `undelete ${backup} --cluster-id ${clusterId} --queue mail --yes --server ${live.url}`,
       // A list of the backups reads nothing that depends on the engine level.
       ...(make === withLaterLevel
         ? []
-        : [`backups ${bucket}`, `undelete ${bucket} --queue mail --since 1h --yes --server ${live.url}`]),
+        : [`backup list ${bucket}`, `undelete ${bucket} --queue mail --since 1h --yes --server ${live.url}`]),
     ];
     for (const line of commands) expect(await corvo(line, parts), line).toMatch(error);
     const { json } = await live.rest.post("admin/restore?format=archive", readFileSync(backup));
@@ -210,7 +211,7 @@ test("an export of a later format adds no job", async () => {
 });
 
 test.each([
-  ["config.yaml", "format: 2\nwritten_by: 9.0.0\n", "context add local --servers http://127.0.0.1:9"],
+  ["config.yaml", "format: 2\nwritten_by: 9.0.0\n", "context set local --servers http://127.0.0.1:9"],
   ["sign-ins.json", '{"format": 2, "written_by": "9.0.0"}', "whoami --server http://127.0.0.1:9"],
 ])("the CLI leaves a %s of a later format alone", async (name, text, line) => {
   const around = { env: { CORVO_CONFIG_DIR: "/c" }, files: { [`/c/${name}`]: text } };
