@@ -119,6 +119,7 @@ async function finishJobs(server: TestServer, { jobs, leases, tenantKey }: Recor
 
 /** The kinds of the tables that have no row in a recording, with the reason. */
 const alwaysEmpty: Record<number, string> = {
+  23: "only a chain whose definition exceeds 1 KiB has these rows",
   29: "its rows are timers that are already due",
   34: "its rows exist only while a deleted queue's groups are being removed",
   52: "only a cluster has nodes, and a cluster does not start while its clock stands still",

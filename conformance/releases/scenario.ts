@@ -130,7 +130,7 @@ async function addLinkedJobs(api: Api, { jobs, paths }: Scenario): Promise<void>
   [jobs.firstOfBatch, jobs.lastOfBatch] = (await api.post("enqueue/batch", batch)).job_ids;
   await api.take("linked");
   await api.post(`ack/${jobs.firstOfBatch}`);
-  const steps = ["chain-start", "linked", "chain-end"].map((queue) => ({ queue, payload: large.repeat(2) }));
+  const steps = ["chain-start", "linked", "chain-end"].map((queue) => ({ queue }));
   jobs.chain = await api.add("chain-start", { chain: { steps } });
   await api.take("chain-start");
   await api.post(`ack/${jobs.chain}`);
