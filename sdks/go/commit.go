@@ -48,7 +48,7 @@ type Commit struct {
 	Keep bool
 	// Result is the job's result, at most 256 KiB as JSON. You cannot combine it with Keep.
 	Result any
-	// ExitChain skips the remaining steps of the job's chain. You cannot combine it with Keep.
+	// ExitChain skips the remaining jobs of the chain. You cannot combine it with Keep.
 	ExitChain bool
 	// AgentStatus finishes an iteration of an agent job, like AckOptions.AgentStatus. You cannot combine it with Keep.
 	AgentStatus string
@@ -93,7 +93,7 @@ func (c *Client) Commit(ctx context.Context, id string, fence uint64, commit Com
 				Message: "a commit can add at most 10,000 jobs or 15 MiB; split the jobs over several commits"}
 		}
 	}
-	answer, err := call(ctx, c, c.rpc.worker.Step, &corvov1.StepRequest{
+	answer, err := call(ctx, c, c.rpc.worker.Commit, &corvov1.CommitRequest{
 		JobId:          id,
 		Fence:          fence,
 		Jobs:           jobs,

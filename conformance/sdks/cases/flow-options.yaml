@@ -72,11 +72,11 @@
     - schedules.run: { name: =s }
     - *hasBoth
 
-- name: a job that a step adds has its flow and time limit
+- name: a job that a commit adds has its flow and time limit
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, jobs: [{ queue: =next, payload: 1, options: *both }] }
+    - commit: { id: $job.id, fence: $job.fence, jobs: [{ queue: =next, payload: 1, options: *both }] }
     - *hasBoth
 
 - name: "a job with {what} is rejected"

@@ -29,7 +29,13 @@ export class CallContinuer {
     private readonly clock: Clock,
     private readonly isServing: () => boolean,
     private readonly submit: (command: Command, reply: Reply) => void,
+    private readonly onSkip: () => void = () => {},
   ) {}
+
+  /** Reports whether some of a job's children are about to run again. */
+  isContinuing(parentId: string): boolean {
+    return this.isServing() && !this.skipped.has(parentId) && this.engine.awaitsContinuation(parentId);
+  }
 
   /**
    * Proposes the next batch of commands. Call it after entries were applied, and when this node becomes the leader. It
@@ -63,5 +69,6 @@ export class CallContinuer {
         this.propose();
       });
     this.skipped.add(parentId);
+    this.onSkip();
   }
 }

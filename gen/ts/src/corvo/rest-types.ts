@@ -10,7 +10,7 @@ export interface Responses {
   ack: AckResponse;
   ackBatch: AckBatchResponse;
   fail: FailResponse;
-  step: StepResponse;
+  commit: CommitResponse;
   release: ReleaseResponse;
   heartbeat: HeartbeatResponse;
   getServerInfo: GetServerInfoResponse;
@@ -236,7 +236,7 @@ export interface FailResponse {
   attempts_remaining: number;
 }
 
-export interface StepResponse {
+export interface CommitResponse {
   state: string;
   job_ids: string[];
   hold_reason?: string;
@@ -1377,6 +1377,7 @@ export interface StepRecord {
   undo_version?: number;
   blocks_rollback?: boolean;
   child_checked_version?: number;
+  child_has_undos?: boolean;
 }
 
 export interface UnreadSignal {

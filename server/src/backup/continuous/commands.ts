@@ -1,4 +1,4 @@
-// What `corvo backups`, `corvo restore` and `corvo verify` do with a continuous backup. They only read from the bucket.
+// What `corvo backup list`, `corvo restore` and `corvo verify` do with a continuous backup. They only read from the bucket.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 // Frees disk space when it runs short, by giving up whatever the server can do without: first the search index, then the
 // older snapshot and the log that the newest snapshot contains. It never deletes a job whose retention has not expired;
-// only an operator does that, with `corvo purge`. The shards share one disk, so they take turns:
+// only an operator does that, with `corvo job purge`. The shards share one disk, so they take turns:
 // their snapshots could otherwise keep each other from fitting for ever.
 
 import { repeat } from "@corvo/protocol";
