@@ -89,6 +89,8 @@ export interface OpenReplicaOptions extends ReplicaOptions {
   hasRoomForSnapshot?: (bytes: number, total: number) => Promise<boolean>;
   /** Creates the exception that a query throws when it needs a value that cannot be read. */
   toError?: (refusal: Refusal) => Error;
+  /** Called when the state has reached an engine level above 1, once for each start and each rise. */
+  onLevel?: (level: number) => void;
   /** Receives the Raft library's log output. */
   onRaftLog?: (level: number, text: string) => void;
 }
@@ -159,6 +161,13 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
   let snapshotter: Snapshotter | undefined;
   let compactor: Compactor | undefined;
   let superseded = false;
+  let reportedLevel = 1;
+  const reportLevel = (): void => {
+    if (engine.level <= reportedLevel) return;
+    reportedLevel = engine.level;
+    options.onLevel?.(reportedLevel);
+  };
+  reportLevel();
   const raft = await RaftNode.open({
     id: options.id,
     nodes: options.nodes,
@@ -179,6 +188,7 @@ export async function openReplica(options: OpenReplicaOptions): Promise<OpenedRe
       // While a snapshot is being installed, entries stay in the log until the replica is opened again.
       if (superseded) return;
       replica.committed(entries);
+      reportLevel();
       if (!snapshotter) return;
       let bytes = 0;
       for (const entry of entries) bytes += entry.data.length;
