@@ -10,13 +10,15 @@ import type { Backup, Shard } from "../shards/shard.js";
 import { serverVersion } from "../util/version.js";
 import type { BackupDeps } from "./deps.js";
 
-/** Maximum size of one part of a backup. */
+/** The archive is streamed in pieces of at most this size. */
 const pieceBytesMax = 1024 * 1024;
 
 /** A backup that takes this long is logged, and again after each such period. */
 const slowMs = 10 * 60_000;
 
-/** Streams the archive of all data. Without an error, it always contains its end record. */
+/**
+ * Streams a backup of all data. If the stream ends without an error, the archive is complete and has its end record.
+ */
 export async function* backupArchive(context: BackupDeps, caller: Caller): AsyncGenerator<Uint8Array> {
   if (hasChosenTenant(caller))
     throw rejected(

@@ -28,11 +28,11 @@ export async function* completeBackup(
   }
 }
 
-/** The member `archive` must begin within this size. An editor may have added white space. */
+/** The field `archive` must begin within this many bytes. The limit leaves room for white space that an editor adds. */
 const openingBytesMax = 1024;
 const opening = /^\s*\{\s*"archive"\s*:\s*\[/;
 
-/** Extracts the archive from such a JSON, starting at `offset`, while it is received. */
+/** Extracts the archive from a JSON backup piece by piece, while the file is being received. */
 export class ArchiveInJson {
   private text = "";
   private inText = false;

@@ -21,19 +21,18 @@ import { SequenceSet } from "./sequence-set.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
-/** How often the jobs are read again while finished ones add others. */
+/** The export reads all jobs at most this many times while jobs that finish keep creating others. */
 const roundsMax = 5;
 const archiveStart = { segment: 0, offset: 0 };
 const archived = new ArchivedJobReader();
 
 /**
- * Streams jobs and queues in the format of Corvo v0.3:
- * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`, with all jobs of the namespace, live ones
- * first. It is not a consistent snapshot: a job that ends or runs again in the meantime occurs once, in one of its
- * states. One whose retention ends may be missing: a slow reader must not keep old files from being deleted. A job that
- * ends can add others (the next step of a chain, children, a callback) in rows that have been read. Then all jobs are read
- * again. If that goes on, `meta` has `"incomplete":true`. It also has that if damaged jobs were left out, which the
- * log names.
+ * Streams a namespace's jobs and queues in the format of Corvo 0.3, with the unfinished jobs first:
+ * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`. The export is not a consistent snapshot. A
+ * job that finishes or runs again meanwhile appears once, in one of its states. A job whose retention expires may be
+ * missing, because a slow reader must not keep old files from being deleted. A job that finishes can create others,
+ * such as the next step of a chain, in rows that have already been read, so all jobs are then read again. `meta` has
+ * `"incomplete":true` if that keeps happening, or if damaged jobs were left out.
  */
 export async function* exportJobs(context: BackupDeps, asked: string, caller: Caller): AsyncGenerator<Uint8Array> {
   const namespace = asked || chosenNamespace(caller) || defaultNamespace;
@@ -41,7 +40,8 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
   if (who !== undefined && !who.overAll && namespace !== who.namespace)
     throw forbidden(`You only have access to the namespace ${who.namespace}.`);
   const owner = { flags: 0, namespace: namespace === defaultNamespace ? "" : namespace };
-  // Readers must not keep the server's admins from saving its data.
+  // Server-wide admins are exempt from the limit on exports, so that other callers cannot keep them from saving the
+  // data.
   const leave = who?.overAll ? undefined : context.open.exports.enter(caller);
   context.log.info("export started", { ...callerFacts(caller), namespace });
   const pause = async (): Promise<void> => {
@@ -88,7 +88,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
     let isComplete = false;
     let unread = archiveStart;
     for (let round = 0; round < roundsMax && !isComplete; round++) {
-      // What follows from the jobs that have ended by now exists before the rows are read.
+      // Jobs that finished before this point have already created their follow-up jobs, so this round will see those.
       const end = reads.archiveEnd;
       isComplete = true;
       for (let row: number | undefined = 0; row !== undefined; ) {
@@ -118,7 +118,8 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       unread = reads.archiveEnd;
       for await (const { job, place } of archivedJobs(shard, from, reads, seen, pause, onDamaged)) {
         add(job);
-        // After the first round, a job without relations was enqueued during the export: nothing is owed for it.
+        // A job that finished during this round may have created others. After the first round, a job without relations
+        // must have been enqueued during the export, so its follow-up jobs need not be included.
         if (!isBefore(place, end) && (round === 0 || hasRelations(job))) isComplete = false;
         if (bytes > pieceBytes) yield take();
       }
@@ -144,8 +145,8 @@ const isBefore = (a: ArchivePlace, b: ArchivePlace): boolean => (a.segment - b.s
 const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.parentId !== "" || job.batchId !== "";
 
 /**
- * The jobs in the archive from `start` on that are not in `seen`, to which they are added. A record is void if
- * its job was retried since the export began: it is then live, or has a later record, which a further round looks for.
+ * Yields the archived jobs from `start` on that are not in `seen`, and adds them to it. A record is outdated if its job
+ * has been retried. The job is then unfinished or has a later record, which another pass looks for.
  */
 async function* archivedJobs(
   shard: Shard,
@@ -255,7 +256,7 @@ function time(ms: number): string | undefined {
   return ms === 0 ? undefined : goTime(ms);
 }
 
-/** The format of all times in REST, without zeros at the end of the fraction. */
+/** Formats a time as the REST API does, in RFC 3339 without trailing zeros in the fraction. */
 function goTime(ms: number): string {
   return new Date(Math.min(ms, timeMsMax)).toISOString().replace(/\.?0+Z$/, "Z");
 }

@@ -3,15 +3,18 @@
 import { checkJson, jsonFaultText, limits } from "@corvo/protocol";
 import { invalidJson, JsonCursor, openBrace, openBracket, type RpcError, rejected, type Turn } from "@corvo/transport";
 
-/** A name of 255 bytes, all of them escaped. */
+/** This is enough for a quoted name of 255 bytes, even if all of them are escaped. */
 const shortBytesMax = 2 + 255 * 6;
 
-/** A `chain_config` is stored as it was written, so one name or white space can fill all of it. */
+/**
+ * Creates a cursor with a generous size limit. A `chain_config` is stored as it was written, so a single name or white
+ * space can fill all of it.
+ */
 const cursorOn = (text: Buffer): JsonCursor => new JsonCursor(text, limits.chainBytesMax);
 
 /**
- * A value in a JSON backup, of which only the structure has been read. Each document in it is checked by itself when it
- * is needed, so that it may nest as deeply as in a request, wherever it stands. Errors name its place.
+ * A value in a JSON export that has been located but not parsed. Each embedded document, such as a payload, is
+ * validated separately, so it may nest as deeply as in a request. Errors name the value's place in the file.
  */
 export class FileValue {
   private constructor(
@@ -23,7 +26,7 @@ export class FileValue {
     private readonly turn: Turn,
   ) {}
 
-  /** The value at the cursor, which moves behind it. */
+  /** Returns the value at the cursor, and moves the cursor past it. */
   static async at(cursor: JsonCursor, field: string, turn: Turn): Promise<FileValue> {
     cursor.peek();
     const start = cursor.at;
@@ -31,7 +34,7 @@ export class FileValue {
     return new FileValue(cursor.text, start, cursor.at - start, field, turn);
   }
 
-  /** The members of a whole file that have these names. */
+  /** Scans a whole file, and returns its top-level fields that have one of these names. */
   static async ofFile(text: Buffer, names: ReadonlySet<string>, turn: Turn): Promise<JsonFields> {
     const cursor = cursorOn(text);
     const found = await FileValue.membersAt(cursor, "", names, turn);
@@ -88,7 +91,7 @@ export class FileValue {
     return this.text.toString();
   }
 
-  /** A short value. Longer ones fit no field. */
+  /** Parses the value. Throws if it is longer than `bytesMax`, which by default is enough for any name or number. */
   parsed(bytesMax = shortBytesMax): unknown {
     return JSON.parse(this.document(bytesMax));
   }
@@ -122,7 +125,7 @@ export class JsonFields extends Map<string, FileValue> {
     throw invalid(`${name} must be a whole number`, this.get(name)!.field);
   }
 
-  /** In Unix milliseconds. NaN: none. */
+  /** Returns a time in Unix milliseconds, or NaN if the field is missing or invalid. */
   time(name: string): number {
     return Date.parse(this.string(name));
   }

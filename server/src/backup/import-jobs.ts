@@ -29,12 +29,14 @@ import { FileValue, invalid } from "./import-file.js";
 import { ImportPlan } from "./import-plan.js";
 import { ImportRequests, ImportWarnings, type JobRequest, payloadLimits } from "./import-request.js";
 
-/** Jobs and bytes of one log entry. */
+/** These two constants limit the number and the size of the jobs in one log entry. */
 const batchJobsMax = 500;
 const batchBytesMax = 1024 * 1024;
-/** Dependencies and steps of chains, which can have few bytes in the file. */
+/**
+ * Limits the dependencies and chain steps in one log entry, because a few bytes of the file can describe many of them.
+ */
 const batchPartsMax = 10_000;
-/** While an import waits for its rate limit, it checks its caller at these intervals. */
+/** While an import waits for its rate limit, it checks its caller's access at intervals between these two bounds. */
 const waitMsMin = 20;
 const waitMsMax = 1000;
 const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
@@ -65,10 +67,10 @@ interface Batch {
 }
 
 /**
- * Enqueues every job of a JSON backup anew, as Corvo does: pending, with a new ID. With `state`: only jobs that had one
- * of these states, scheduled jobs at their time. All jobs are checked before the first one is enqueued. The text is
- * read several times and job by job, so that others get their turn and only the relations take memory beside it.
- * `onEnqueued` is called after each batch: it stays if a later one is refused, or the caller leaves.
+ * Enqueues every job of a JSON export as a pending job with a new ID. With `state`, it imports only the jobs that had
+ * one of these states, and scheduled jobs keep their time. The file is read several times, one job at a time, so other
+ * requests run in between and only the jobs' relations take extra memory. `onEnqueued` is called after each batch. A
+ * batch stays enqueued even if a later one is rejected or the caller disconnects.
  */
 export async function importJobs(
   context: BackupDeps,
@@ -128,6 +130,7 @@ function checkAccess(context: BackupDeps, caller: Caller, namespace: string): vo
     throw forbidden(`You only have access to the namespace ${who.namespace}.`);
 }
 
+/** Carries out an import plan in batches. `check` validates all of them, and `enqueue` then adds them. */
 class Import {
   constructor(
     private readonly context: BackupDeps,
@@ -146,7 +149,7 @@ class Import {
     });
   }
 
-  /** A namespace without a shard is empty, so any shard can check its jobs. */
+  /** Returns the namespace's shard. A namespace that has none yet is empty, so any shard can validate its jobs. */
   private get shard(): Shard {
     return this.context.shards[this.context.namespaces.shardOf(this.namespace) ?? 0];
   }
@@ -172,7 +175,7 @@ class Import {
     }, true);
   }
 
-  /** Calls `take` with one batch after another. It returns the number of new jobs. */
+  /** Passes one batch after another to `take`, which returns the number of new jobs in it. */
   private async eachBatch(
     take: (batch: Batch, warnings: ImportWarnings) => Promise<number>,
     isLimited = false,
@@ -211,7 +214,10 @@ class Import {
     return { ...counts, namespace, warnings: warnings.sentences() };
   }
 
-  /** Each job counts as a call. A refusal would leave half of the file imported, so it waits while its caller does. */
+  /**
+   * Charges one job to the caller's rate limit. It waits instead of failing, because an error would leave half of the
+   * file imported.
+   */
   private async waitForRateLimit(): Promise<void> {
     const { context, caller } = this;
     if (!(caller.principal instanceof Principal)) return;
@@ -224,7 +230,7 @@ class Import {
     }
   }
 
-  /** Throws if the jobs are not valid. */
+  /** Builds the command that enqueues a batch, and throws if one of its jobs is invalid. */
   private commandOf(batch: Batch): Command {
     const { payloadBytesMax } = this.context.options;
     const body = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs: batch.jobs }));
@@ -256,12 +262,12 @@ class Import {
       checkAccess(this.context, this.caller, this.namespace);
       return true;
     } catch {
-      return false; // the replica refuses the command
+      return false; // The replica then rejects the command.
     }
   };
 }
 
-/** Names a job by its place in the file, not in its batch. */
+/** Rewrites an error so that it names the job by its place in the file instead of its place in the batch. */
 function inFile(refusal: Refusal, { fields }: Batch): Refusal {
   const [, number, rest] = /^jobs\[(\d+)\](.*)/.exec(refusal.field ?? "") ?? [];
   const job = fields[Number(number)];

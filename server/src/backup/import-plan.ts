@@ -10,7 +10,7 @@ import { type FileValue, invalid, type JsonFields } from "./import-file.js";
 import { childrenOf, findOmissions, type Omission, type Ties } from "./import-workflows.js";
 import { planBytesMax } from "./shared.js";
 
-/** Memory of a related job, of an ID that it names, of a chain, of a sequence and of a job's `Ties`, without their texts. */
+/** The estimated memory that each kind of object in a plan takes, in bytes and without its strings. */
 const bytesOf = { job: 320, name: 64, chain: 192, sequence: 176, ties: 400 };
 const onExitStep = -1;
 /** This is enough for the longest lineage, even if every character is escaped. */
@@ -31,7 +31,7 @@ const flowFields = new Set(["sequence"]);
 const sequenceFields = new Set(["key"]);
 const finishedStates = ["completed", "dead", "cancelled"];
 
-/** A job of the file. */
+/** One job in the imported file, whose fields are parsed when they are needed. */
 export class FileJob {
   /** A job that was written by hand without a state is pending. */
   readonly state: string;
@@ -58,7 +58,7 @@ export class FileJob {
     return this.fields.given("started_at") !== undefined;
   }
 
-  /** When it dies unless a worker has fetched it. NaN: never. */
+  /** The time at which the job expires unless a worker has fetched it, or NaN if it never expires. */
   get expiresMs(): number {
     return this.isFinished || this.hasStarted ? Number.NaN : this.fields.time("expire_at");
   }
@@ -119,11 +119,11 @@ async function idsIn(list: FileValue | undefined): Promise<string[]> {
   return ids;
 }
 
-/** An imported job that names others, is named, or belongs to a sequence. */
+/** An imported job that refers to other jobs, is referred to by one, or belongs to a sequence. */
 interface Related {
   readonly value: FileValue;
   readonly names: readonly string[];
-  /** It is added after all jobs of lower levels, whose new IDs it needs. -1: not known yet. */
+  /** The job is added after all jobs of lower levels, whose new IDs it needs. The level is -1 until it is known. */
   level: number;
   newId?: string;
   /** Orders the jobs of a sequence. It is 0 for a finished job and if the file does not say, so the file's order decides. */
@@ -143,13 +143,16 @@ const nextToPlan = (one: Related): Related => one.sequence?.jobs[one.sequence.pl
 
 const byPosition = (a: Related, b: Related): number => (a.position ?? 0) - (b.position ?? 0);
 
-/** Which jobs of a file are imported, in which order, and how they are related. */
+/** Decides which jobs of a file are imported and in which order, and maps their old IDs to the new ones. */
 export class ImportPlan {
-  /** By their place in the file. */
+  /** The jobs that have relations, by their place in the file. */
   private readonly related = new Map<string, Related>();
-  /** By the old ID. `completed`, `absent`: it is not imported. */
+  /**
+   * The jobs that others refer to, by their old ID. The values `completed` and `absent` stand for jobs that are not
+   * imported.
+   */
   private readonly named = new Map<string, Related | "completed" | "absent">();
-  /** By the old ID of a chain: its newest job, also if that is not imported. */
+  /** The newest job of each chain, by the chain's old ID. That job need not be imported itself. */
   private readonly newest = new Map<string, { step: number; field: string }>();
   private readonly sequences = new Map<string, Sequence>();
   /** The jobs that are left out because of another job, by their place in the file. */
@@ -343,7 +346,7 @@ export class ImportPlan {
 
   private relate(value: FileValue, names: readonly string[], level: number): Related {
     this.hold(bytesOf.job, value);
-    const one = { value, names: names.slice(), level }; // a copy has no spare room
+    const one = { value, names: names.slice(), level }; // A copy has no unused capacity.
     this.related.set(value.field, one);
     return one;
   }

@@ -21,12 +21,12 @@ const optionBytesMax = 6 * limits.webhookUrlBytesMax;
 const holdReasonBytesMax = 32 * 1024;
 const interruptedReason =
   "a step may have been interrupted before the export, and would run again with a new key. Check that it has not taken effect";
-/** Stands for a new ID while the jobs are checked. */
+/** This placeholder stands for a new job ID while the jobs are validated. */
 const idToCome = formatJobId(1, 1);
 
 /**
- * The limits of an imported payload. A chain adds the result or the error of the step before to what its caller gave: one
- * level deeper, and an error with all of its bytes escaped.
+ * Returns the limits for an imported payload. They are higher than usual, because a chain adds the previous step's
+ * result or escaped error to the payload, which also nests it one level deeper.
  */
 export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number; payloadDepthMax: number } {
   const addedBytesMax = Math.max(limits.resultBytesMax, 6 * limits.errorBytesMax) + 1024;
@@ -34,7 +34,7 @@ export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number;
   return { payloadBytesMax, payloadDepthMax: limits.jsonDepthMax + 1 };
 }
 
-/** Makes the requests that add the jobs of a file. Documents stay the text that they are. */
+/** Builds the enqueue request for each job of a file. Payloads and other JSON documents keep their exact text. */
 export class ImportRequests {
   constructor(
     private readonly plan: ImportPlan,
@@ -44,7 +44,8 @@ export class ImportRequests {
 
   async of(job: FileJob): Promise<JobRequest> {
     const { fields, value } = job;
-    // A finished job has a reason if it still needs a decision. Exports of Corvo 0.3 can have the state without one.
+    // A finished job has a hold reason if it still needs a decision. In exports of Corvo 0.3, a held job may have no
+    // reason.
     const isHeld = job.state === "held" && !job.awaitsAnswer;
     const holdReason = fields.string("hold_reason", holdReasonBytesMax) || (isHeld ? "held" : "");
     if (holdReason !== "") this.warnings.add("held", value.field);
@@ -65,7 +66,7 @@ export class ImportRequests {
       importedHold,
       importedWorkflow: workflow && toBinary(ExportedWorkflowSchema, workflow),
       importedLineage: this.lineageOf(job),
-      // A finished job has given its key up, and must not take it from the one that holds it now.
+      // A finished job has released its keys, and must not take them from the job that has them now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
       idempotencyKey: job.isFinished ? "" : fields.string("idempotency_key"),
       agent: await this.agentOf(job),
@@ -118,7 +119,10 @@ export class ImportRequests {
     return toBinary(ExportedLineageSchema, { ...lineage, ancestors });
   }
 
-  /** Dependencies that were met are left out, unless they run again. */
+  /**
+   * Returns the IDs of a job's dependencies. Those that were already met are left out, unless they are imported and run
+   * again.
+   */
   private async dependenciesOf(job: FileJob): Promise<string[]> {
     const unmet = await job.unmetDependencies();
     const ids: string[] = [];
@@ -129,7 +133,7 @@ export class ImportRequests {
       const other = this.plan.find(job, id);
       if (typeof other !== "string") ids.push(other.newId ?? idToCome);
       else if (other === "completed" || unmet?.has(id) === false) continue;
-      // Corvo v0.3 let jobs depend on texts that are no IDs. Here they would be refused, and the whole file with them.
+      // Corvo 0.3 let jobs depend on strings that are not job IDs. Keeping one would get the whole file rejected.
       else if (!isJobIdText(id)) kinds.add("noId");
       else {
         kinds.add(other === "later" ? "laterDependency" : "dependency");
@@ -140,7 +144,9 @@ export class ImportRequests {
     return ids;
   }
 
-  /** A chain gets a new ID: under its old one, this server may have it at another step. */
+  /**
+   * Returns a job's chain. The chain gets a new ID, because this server may have it at another step under the old ID.
+   */
   private async chainOf(job: FileJob): Promise<JobRequest> {
     const { fields, config, value } = job;
     const chainStep = fields.int32("chain_step");
@@ -244,7 +250,9 @@ const texts = {
   queue: "the queue's pause state, concurrency limit and rate limit were not imported",
 };
 
-/** What an import did not take over as it is in the file. */
+/**
+ * Collects warnings about what an import has skipped or changed. It keeps the first place and a count for each kind.
+ */
 export class ImportWarnings {
   private readonly found = new Map<keyof typeof texts, { first: string; more: number }>();
 

@@ -5,7 +5,7 @@ import type { NodeReports } from "../cluster/node-reports.js";
 import { replaceFile } from "../util/files.js";
 import type { Log } from "../util/log.js";
 
-/** Contains a time in Unix milliseconds. */
+/** This file contains the time of the last backup in Unix milliseconds. */
 const fileName = "last-backup";
 
 /** Loads the time into `reports`, and saves it whenever it changes. A failure to save it does not fail a backup. */

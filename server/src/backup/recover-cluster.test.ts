@@ -1,3 +1,5 @@
+// Tests that `corvo cluster recover` rejects unsuitable data directories and leaves their data intact.
+
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -27,16 +27,16 @@ import { noteSource } from "./source-file.js";
 /** What `recoverCluster` has saved. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
   /**
-   * The last entry of the log. Recover the node where the term, then the index is the highest. Of several shards: the highest
-   * term, and the sum of the indexes.
+   * The term and the index of the last log entry. Operators should recover the node with the highest term, and then the
+   * highest index. With several shards, these are the highest term and the sum of the indexes.
    */
   term: number;
   index: number;
-  /** Where the data of the old cluster are now. */
+  /** The directory to which the old cluster's data was moved. */
   previous: string;
 }
 
-/** The state of the node could not be read or copied. Its data stay where they are. */
+/** Reports that the node's state could not be read or copied. The node's data stays where it is. */
 class RecoveryFailed extends Error {
   override name = "RecoveryFailed";
   /** The next step for the operator. */
@@ -61,7 +61,8 @@ export async function recoverCluster(
   { examine = false }: { examine?: boolean } = {},
 ): Promise<RecoveredCluster> {
   const root = resolve(dataDir);
-  // The server's lock is in the whole directory, and a shard that is replayed alone loses finished jobs.
+  // A single shard cannot be recovered, because the server locks the whole directory and a shard that is replayed alone
+  // loses finished jobs.
   if (/^shard-\d+$/.test(basename(root)))
     throw new RestoreRejected(
       `${root} is only one shard of a data directory. Use the whole directory: ${dirname(root)}`,
@@ -76,7 +77,7 @@ export async function recoverCluster(
     throw cause instanceof DataDirectoryError ? new RestoreRejected(cause.message) : cause;
   });
   try {
-    assertNoPendingData(root); // of a server that had the lock until now
+    assertNoPendingData(root); // A server may have prepared a restore before it released the lock.
     await rm(join(root, staging), { recursive: true, force: true });
     await mkdir(join(root, staging));
     const { meta: _, ...found } = await copyStates(dirs, join(root, staging, "data")).catch(async (cause) => {
@@ -95,7 +96,10 @@ export async function recoverCluster(
   }
 }
 
-/** The staging directory of a restore or recovery that is ready can have the only copy of the data. */
+/**
+ * Throws if a restore or recovery is waiting to be applied, because its staging directory may have the only copy of the
+ * data.
+ */
 function assertNoPendingData(root: string): void {
   if (existsSync(join(root, staging, "ready")))
     throw new RestoreRejected(
@@ -140,7 +144,7 @@ async function copyStates(
   }
 }
 
-/** The state after the last entry of a log. */
+/** Replays a shard's whole log, and returns the engine with the resulting state. */
 async function replayed(stores: Storage, shards: number): Promise<Engine> {
   const { identity, archive, snapshots } = stores;
   let failure: unknown;
@@ -175,7 +179,7 @@ async function replayed(stores: Storage, shards: number): Promise<Engine> {
   return opened.replica.engine;
 }
 
-/** The state and its archive, as a backup. */
+/** Presents an engine's state and its archive as the content of a backup. */
 function contentOf({ identity, archive }: Storage, engine: Engine): BackupContent {
   async function* steps(): AsyncGenerator<BackupStep> {
     const cut = engine.cut();

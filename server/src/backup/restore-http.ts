@@ -11,16 +11,19 @@ import type { BackupDeps } from "./deps.js";
 import { invalid } from "./import-file.js";
 import { asRefusal, IncomingBackup } from "./restore.js";
 
-/** Held in memory: a quarter of the memory for all bodies, so that other callers have room during a restore. */
+/**
+ * A JSON export is held in memory. It may take a quarter of the memory for all request bodies, so that other callers
+ * still have room.
+ */
 const jsonBytesMax = 64 * 1024 * 1024;
 
 /** Extracts the bytes of an archive from the next part of an upload. */
 type ReadArchive = (part: Buffer) => Iterable<Uint8Array>;
 
 /**
- * Receives the body of a restore: an archive, JSON that contains one, or jobs as JSON. The first bytes determine the
- * format, whatever the Content-Type is. `jobsOnly`: ignores an archive in the JSON. `hold` is called with the number of
- * bytes in memory; the caller frees them.
+ * Receives the body of a restore, which can be an archive, JSON that contains an archive, or a JSON export of jobs. The
+ * first bytes determine the format, whatever the Content-Type is. With `jobsOnly`, an archive in the JSON is ignored.
+ * `hold` receives the number of bytes in memory, which the caller must release.
  */
 export async function receiveBackup(
   context: BackupDeps,
@@ -65,8 +68,8 @@ export async function receiveBackup(
       }
       for (const piece of (read as ReadArchive)(part)) await incoming.write(piece);
     }
-    check(); // the body is incomplete if the call was aborted
-    // Again: the key may have been revoked during a long upload.
+    check(); // The body is incomplete if the call was aborted.
+    // Access is checked again, because the key may have been revoked during a long upload.
     await (incoming === undefined ? options.mayImport() : options.mayReplace());
     return incoming ?? { json: bufferOf(held.take()) };
   } catch (cause) {
@@ -102,19 +105,22 @@ const tooLarge = (): RpcError =>
 /** What an upload contains: jobs that are added, or an archive that replaces everything. */
 export type Content = "json" | "archive";
 
-/** The parameters that apply to each. */
+/** Lists the query parameters that apply to each kind of upload. */
 const parameters: Record<Content, readonly string[]> = {
   json: ["validate_only", "format", "namespace", "state"],
   archive: ["validate_only", "format", "cluster_id"],
 };
 
-/** The query of a restore. Whatever it would ignore is rejected: the caller may have meant to limit what is changed. */
+/**
+ * Parses the query parameters of a restore. It rejects any that would have no effect, because the caller may have meant
+ * them to limit what is changed.
+ */
 export class RestoreQuery {
   readonly validateOnly: boolean;
   readonly namespace: string;
   readonly state: readonly string[];
   readonly cluster: string | undefined;
-  /** An archive in the JSON is passed over. */
+  /** Whether only the jobs of a JSON backup are imported, and its archive is ignored. */
   readonly jobsOnly: boolean;
 
   constructor(private readonly query: URLSearchParams) {

@@ -19,19 +19,19 @@ import { nodeRandom } from "../util/random.js";
 import { RestoreWarnings } from "./restore-warnings.js";
 
 export interface RestoreRequest {
-  /** The only cluster from which the backup may come. */
+  /** If this cluster ID is set, a backup of any other cluster is rejected. */
   cluster?: string;
   logBackend?: "segments" | "level";
   /** The number of shards of the restored server. It defaults to that of the backup. */
   shards?: number;
-  /** Fences of all shards continue above it. Default: that of the present time. */
+  /** New fencing tokens in all shards are higher than this. By default, it is derived from the current time. */
   fenceFloor?: number;
   warnings?: RestoreWarnings;
 }
 
 /**
- * Restores a backup, of one shard or of several, into an empty directory. One of a single shard can be divided: throws
- * `RestoreImpossible` for others.
+ * Restores a backup into an empty directory. A backup of a single shard can be split into several shards. Any other
+ * change in the number of shards throws `RestoreImpossible`.
  */
 export async function restoreInto(root: string, file: BackupFile, request: RestoreRequest): Promise<RestoredBackup> {
   const { cluster, logBackend = "segments", fenceFloor = fenceFloorAt(systemClock.nowMs()) } = request;
@@ -59,7 +59,10 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
   return together(restored);
 }
 
-/** Reads the part once more, so that only one state is in memory at a time. Its warnings come from the second reading. */
+/**
+ * Finds out which namespaces a shard's backup has. This takes an extra pass, so that only one shard's state is in
+ * memory at a time. Warnings are left to the pass that restores it.
+ */
 async function holdingsOf(part: BackupContent, cluster: string | undefined): Promise<Holdings> {
   const { engine } = await examineBackup({ ...part, onInconsistent() {}, onExamined() {} }, cluster);
   return engine.holdings;
@@ -94,7 +97,7 @@ function contentsOf(
   return parts.map((part, shard) => warnings.watch(backupFile(part, shards === 1 ? undefined : { shard, shards })));
 }
 
-/** The parts of a server with several shards, or its only one. */
+/** Adds up the results of all shards into one summary. */
 export function together(parts: readonly RestoredBackup[]): RestoredBackup {
   const sum = (of: (part: RestoredBackup) => number): number => parts.reduce((all, part) => all + of(part), 0);
   return {

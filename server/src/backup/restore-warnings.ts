@@ -13,10 +13,13 @@ const opensServer =
 export class RestoreWarnings {
   private keys = new Map<string, string>();
   private hadKeys = false;
-  /** Warnings that are not about keys. A set, because a backup can be read more than once. */
+  /** The warnings that are not about keys. They are kept in a set, because a backup can be read more than once. */
   private readonly others = new Set<string>();
 
-  /** Only for a restore without a server: no request may give a server a state that it cannot rely on. */
+  /**
+   * Only an offline restore may set `acceptsInconsistent`, because no request may give a running server an inconsistent
+   * state.
+   */
   constructor(
     private readonly acceptsInconsistent = false,
     private readonly clock: Clock = systemClock,
@@ -60,7 +63,7 @@ export class RestoreWarnings {
   }
 }
 
-/** True once there has been an enabled key. */
+/** Reports whether the server has ever had an enabled API key. */
 function hadKeys(engine: Keys): boolean {
   return engine.authSecret()?.hadKeys === true;
 }

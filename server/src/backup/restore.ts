@@ -29,22 +29,21 @@ import { examine, type RestoreRequest, restoreInto } from "./restore-parts.js";
 import { RestoreWarnings } from "./restore-warnings.js";
 
 /**
- * Restoring while the server runs: the archive is received into this folder of the data directory and converted to a
- * data directory of its own. A file `ready` marks it as complete. At the next start, `applyPendingRestore` replaces the
- * old data. A crash at any point leaves either the old data or the new ones. The folder is deleted with all that it
- * contains, so it has a name that no user chooses.
+ * The folder inside the data directory in which a restore builds the new data. A file named `ready` marks that data as
+ * complete, and `applyPendingRestore` then replaces the old data with it. A crash at any point leaves either the old or
+ * the new data. The folder is deleted with all its content, so it has a name that no user would choose.
  */
 export const staging = "corvo-restore.tmp";
-/** Contains the data that the last restore replaced, until the next restore. */
+/** This folder keeps the data that the last restore replaced, until the next restore. */
 export const previousData = "before-restore";
 /** A directory that is the root of its own file system has this entry even when it is empty. */
 export const lostAndFound = "lost+found";
-/** Number of received bytes between two checks of the free disk space. */
+/** The free disk space is checked again after this many bytes have been received. */
 const roomCheckBytes = 16 * 1024 * 1024;
 
 type Restored = RestoredBackup & { warnings: string[] };
 
-/** An archive that is being received. */
+/** Saves an uploaded archive in the staging folder, and then restores it there. Only one can exist at a time. */
 export class IncomingBackup {
   private at = 0;
   private checkedAt = 0;
@@ -82,7 +81,7 @@ export class IncomingBackup {
       this.checkedAt = this.at;
     }
     try {
-      await this.file.writeFile(bytes); // `write` can take a part of them
+      await this.file.writeFile(bytes); // Unlike `write`, this never writes only some of the bytes.
     } catch (cause) {
       throw asRefusal(cause);
     }
@@ -90,8 +89,8 @@ export class IncomingBackup {
   }
 
   /**
-   * The archive is complete: examines it and, unless this is a dry run, prepares the next start of this server with its
-   * data. Nothing is replaced for a caller that has left, or has lost its access, while they were built.
+   * Validates the complete archive and, unless this is a dry run, prepares its data for the server's next start.
+   * Nothing is replaced if the caller has disconnected or lost its access in the meantime.
    */
   async finish(request: { cluster?: string; validateOnly: boolean }): Promise<Restored> {
     const { context, dir } = this;
@@ -122,7 +121,8 @@ export class IncomingBackup {
       });
       await Promise.all(shards.map(({ replica }) => replica.close(restarting)));
       try {
-        // The server has worked since the upload began. From here on, nothing changes.
+        // The server has kept working during the upload, so these checks run now that its replicas accept no more
+        // commands.
         assertAlone(context);
         if (lastFenceOf(context) > fenceFloor)
           throw rejected(
@@ -133,7 +133,7 @@ export class IncomingBackup {
         await writeSynced(join(dir, "ready"));
         failpoint("restore-ready");
       } catch (cause) {
-        await rm(join(dir, "ready"), { force: true }); // else the next start would replace what is added from now on
+        await rm(join(dir, "ready"), { force: true }); // Otherwise the next start would discard later writes.
         await Promise.all(shards.map(({ replica }) => replica.close(undefined)));
         throw cause;
       }
@@ -156,11 +156,14 @@ export class IncomingBackup {
   }
 
   private ended = false;
-  /** Removes all data that are not `ready`. After those that are, this server takes no other restore: it would delete them. */
+  /**
+   * Deletes the staging folder unless it is marked as ready. If it is ready, no further restore is admitted, because
+   * that would delete it.
+   */
   async end(): Promise<void> {
     if (this.ended) return;
     this.ended = true;
-    // A file that counts was synced before. An error in closing must not keep later restores out.
+    // Every file that matters has been synced already. An error while closing this one must not block later restores.
     await this.file.close().catch(() => {});
     if (existsSync(join(this.dir, "ready"))) return;
     await rm(this.dir, { recursive: true, force: true }).finally(this.leave);
@@ -183,7 +186,7 @@ const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`
 /** Throws if a restore would use the space that the running server needs for its log. */
 async function assertRoom({ options, shards }: BackupDeps, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(resolve(options.dataDir));
-  // Each restored shard needs its open segment, the spare ones and a reserve, while the former data keep theirs.
+  // Each restored shard needs an open log segment, spare segments and a reserve, in addition to those of the old data.
   const needed = bytes + shards.length * (4 * options.logSegmentBytes + options.archiveReserveBytes);
   if (shards.some(({ isDiskFull }) => isDiskFull) || bavail * bsize < needed)
     throw noRoom(`: ${mebibytes(bavail * bsize)} are free, and ${mebibytes(needed)} are needed`);
@@ -195,7 +198,7 @@ const noRoom = (why = ""): RpcError =>
     `There is not enough disk space for the backup and the restored data${why}. Free some space, or enlarge the disk.`,
   );
 
-/** Converts an error of a backup to a refusal. */
+/** Converts a known backup or disk error to an RPC error, and returns any other error unchanged. */
 export function asRefusal(cause: unknown): unknown {
   if (cause instanceof DiskFull || ["ENOSPC", "EDQUOT"].includes((cause as { code?: string }).code ?? ""))
     return noRoom();
@@ -206,7 +209,7 @@ export function asRefusal(cause: unknown): unknown {
 }
 
 /**
- * `corvo restore`: restores into a directory that is empty or does not exist. After an error, no data are left behind.
+ * Implements `corvo restore` for a backup file. The directory must be new or empty, and an error leaves no data behind.
  */
 export function restoreDirectory(path: string, dataDir: string, request: RestoreRequest = {}): Promise<RestoredBackup> {
   return fillDirectory(dataDir, (root, scratch) =>
@@ -226,7 +229,7 @@ export async function fillDirectory<T>(dataDir: string, fill: Fill<T>): Promise<
   const made = `${target}.restoring`;
   const unlock = await lockForRestore(made);
   try {
-    // left by a restore that was killed
+    // A restore that was killed may have left files here.
     for (const name of await readdir(made)) if (name !== lockFile) await rm(join(made, name), { recursive: true });
     const found = await fill(made, `${made}-archive`);
     failpoint("restore-before-rename");
@@ -240,12 +243,15 @@ export async function fillDirectory<T>(dataDir: string, fill: Fill<T>): Promise<
   }
 }
 
-/** A directory that exists is not replaced: it may be a mount point or a link, and it keeps its owner and its mode. */
+/**
+ * Fills an existing directory in place. It is not replaced, because it may be a mount point or a link, and must keep
+ * its owner and mode.
+ */
 async function fillInside<T>(target: string, fill: Fill<T>): Promise<T> {
   const dir = join(target, staging);
   const unlock = await lockForRestore(target);
   try {
-    await assertEmpty(target); // a server may have run there in the meantime
+    await assertEmpty(target); // A server may have run there in the meantime.
     await rm(dir, { recursive: true, force: true });
     await mkdir(dir);
     try {
@@ -253,14 +259,14 @@ async function fillInside<T>(target: string, fill: Fill<T>): Promise<T> {
       await writeSynced(join(dir, "ready"));
       return found;
     } finally {
-      await applyPendingRestore(target, { info: () => {} }); // deletes what is not ready
+      await applyPendingRestore(target, { info: () => {} }); // This deletes the data unless it is ready.
     }
   } finally {
     unlock();
   }
 }
 
-/** What a restore left that was killed before it was ready does not count. */
+/** Throws unless a directory is empty. Files from a restore that was killed before it was ready do not count. */
 async function assertEmpty(directory: string): Promise<void> {
   if (!existsSync(directory)) return;
   const names = (await readdir(directory)).filter((name) => ![lockFile, lostAndFound, "artifacts"].includes(name));
@@ -290,7 +296,7 @@ async function takePlace(made: string, target: string): Promise<void> {
   });
 }
 
-/** `corvo verify FILE`. Throws BackupDamaged. */
+/** Implements `corvo verify FILE`. Throws `BackupDamaged` if the backup is not intact. */
 export async function examineBackupFile(path: string, request?: RestoreRequest): Promise<RestoredBackup> {
   const scratch = await mkdtemp(join(tmpdir(), "corvo-verify-"));
   try {
@@ -305,7 +311,10 @@ export class RestoreRejected extends Error {
   override name = "RestoreRefused";
 }
 
-/** Runs with an archive, or with the one in a complete JSON backup, which is written to `unpacked` in the meantime. */
+/**
+ * Opens a backup file and passes it to `run`. The archive inside a JSON backup is first extracted to the temporary file
+ * `unpacked`.
+ */
 export async function withArchive<T>(
   path: string,
   unpacked: string,
@@ -349,8 +358,9 @@ function openForReading(path: string): Promise<DiskFile> {
 }
 
 /**
- * Runs at start: replaces the old data with a restored backup that is ready. The old data are kept in `before-restore`
- * unless they are empty. Every step can be repeated after a crash; tests crash in `stepDone`.
+ * Replaces the old data with a restored backup if one is ready, and otherwise deletes the staging folder. The old data
+ * is kept in `before-restore` unless it is empty. Every step can be repeated after a crash, which tests simulate in
+ * `stepDone`.
  */
 export async function applyPendingRestore(
   dataDir: string,
@@ -379,8 +389,8 @@ export async function applyPendingRestore(
   }
   await syncDirectory(root);
   stepDone();
-  // From here on the data directory is complete without this one. Its mark is deleted first, so that the rest is never
-  // used again.
+  // The data directory is now complete. The `ready` file is deleted first, so that a half-deleted staging folder is
+  // never applied.
   await rm(join(dir, "ready"));
   await syncDirectory(dir);
   stepDone();
@@ -399,7 +409,7 @@ async function move(names: readonly string[], from: string, to: string, moved: (
   }
 }
 
-/** Writes a mark in the staging directory, whose own entry may be new too. */
+/** Creates an empty marker file in the staging folder. It also syncs the folders above, because they may be new too. */
 export async function writeSynced(path: string): Promise<void> {
   await writeFile(path, "");
   for (const one of [".", "..", "../.."]) await syncDirectory(resolve(path, one));

@@ -1,3 +1,5 @@
+// Tests that `SequenceSet` handles very large sequence numbers, and more of them than a `Set` can hold.
+
 import { expect, test } from "vitest";
 import { SequenceSet } from "./sequence-set.js";
 

@@ -2,14 +2,17 @@
 import { Budget, type ClientNames } from "@corvo/transport";
 import { OneAtATime } from "../util/one-at-a-time.js";
 
-/** What one import may remember about the relations of its jobs. Enough for a parent of each job in 64 MiB of an export. */
+/**
+ * The memory that one import may use for the relations of its jobs. It is enough for 64 MiB of jobs that all have a
+ * parent.
+ */
 export const planBytesMax = 80 * 1024 * 1024;
 
-/** What the backups, restores and imports of a server share, over all protocols. */
+/** Holds the limits that apply to a server's backups, restores and imports, whichever protocol they use. */
 export class AdminShared {
   readonly backup = new OneAtATime("BACKUP_RUNNING", "a backup");
   readonly restore = new OneAtATime("RESTORE_RUNNING", "a restore");
-  /** Memory of the plans of imports. One key gets a third. */
+  /** Limits the memory of all import plans together. One API key can use a third of it. */
   readonly plans: Budget;
 
   constructor(namesOf: ClientNames) {

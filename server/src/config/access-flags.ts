@@ -1,7 +1,6 @@
 // The flags that decide who may call the server, from where and how often.
 import type { ServerFlag } from "./flag.js";
 
-/** Who may call the server, from where and how often. */
 export const accessFlags: readonly ServerFlag[] = [
   {
     name: "admin-password",

@@ -62,10 +62,10 @@ export const backupFlags: readonly ServerFlag[] = [
 export interface BucketOptions {
   /** An `s3:` or `file:` URL. */
   url: string;
-  /** It is empty for Amazon S3 and for folders. */
+  /** The URL of an S3-compatible service. It is empty for Amazon S3 and for folders. */
   endpoint: string;
   region: string;
-  /** Keys of 32 bytes. The first one encrypts, and all of them decrypt. */
+  /** The encryption keys, each of 32 bytes. The first one encrypts, and all of them decrypt. */
   keys: readonly Uint8Array[];
   /** Replaces the store that `url` names. Only tests set it. */
   store?: ObjectStore;

@@ -5,14 +5,14 @@ import { type Clock, repeat } from "@corvo/protocol";
 import type { PortTls } from "@corvo/transport";
 import type { Log } from "../util/log.js";
 
-/** Paths of files in PEM. */
+/** The paths of the PEM files for TLS. */
 export interface TlsFiles {
   cert: string;
   key: string;
   clientCa: string | undefined;
 }
 
-/** How often changed files are noticed. Tools that renew certificates do so days before the old ones end. */
+/** How often the files are checked for changes. Certificates are normally renewed days before they expire. */
 const lookIntervalMs = 10_000;
 
 /** Returns the TLS files from the values of the flags, or undefined if TLS is off. */
@@ -21,7 +21,7 @@ export function tlsFiles(values: Readonly<Record<string, string>>): TlsFiles | u
   return cert ? { cert, key: values["tls-key"], clientCa: values["tls-client-ca"] || undefined } : undefined;
 }
 
-/** Settings that do not fit together, or whose files cannot be used, with the reason. */
+/** Returns the TLS flags that conflict or name unusable files, each with the reason. */
 export function wrongTls(values: Readonly<Record<string, string>>): [flag: string, why: string][] {
   const files = tlsFiles(values);
   if (files === undefined) {
@@ -46,7 +46,7 @@ export function wrongTls(values: Readonly<Record<string, string>>): [flag: strin
   }
 }
 
-/** Throws if a file is missing, or if certificate and key do not match. */
+/** Reads the TLS files. Throws if one is missing, or if the certificate and the key do not match. */
 export function readCertificates({ cert, key, clientCa }: TlsFiles): PortTls {
   const read = { cert: readFileSync(cert), key: readFileSync(key), clientCa: clientCa && readFileSync(clientCa) };
   createSecureContext({ cert: read.cert, key: read.key, ca: read.clientCa });
@@ -74,7 +74,7 @@ export function watchCertificates(
       used = found;
       log.info("reloaded the TLS certificates", { cert: files.cert });
     } catch (cause) {
-      // Between two writes, certificate and key may not match. Each state is reported once.
+      // The certificate and the key may not match while they are being replaced. Each broken state is logged only once.
       if (found === reported) return;
       reported = found;
       log.warn("cannot load the changed TLS certificates; still using the previous ones", {

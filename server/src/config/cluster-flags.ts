@@ -3,7 +3,6 @@ import { shardsMax } from "@corvo/protocol";
 import { defaultTiming } from "@corvo/raft";
 import type { ServerFlag } from "./flag.js";
 
-/** How this node and the others of its cluster find and reach each other. */
 export const clusterFlags: readonly ServerFlag[] = [
   {
     name: "raft-bind",
@@ -56,7 +55,7 @@ export const clusterFlags: readonly ServerFlag[] = [
     kind: "duration",
     default: `${defaultTiming.electionTimeoutMs}ms`,
     min: 500,
-    // Calls wait 10 s for a leader, which must be enough for the timeout and an election.
+    // Requests wait 10 seconds for a leader, which must be enough for this timeout and an election.
     max: 5000,
     description:
       "How long the other nodes wait without hearing from the leader before they elect a new leader. Raise it if a slow network or busy machines cause unnecessary elections.",

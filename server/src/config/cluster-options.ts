@@ -7,7 +7,7 @@ export interface Bind {
   port: number;
 }
 
-/** Settings of a node as a node of a cluster. */
+/** The settings with which a node bootstraps or joins a cluster, and reaches the other nodes. */
 export interface ClusterOptions {
   /** The address at which this node listens for other nodes. */
   peerBind: Bind;
@@ -19,7 +19,7 @@ export interface ClusterOptions {
   clientUrl: string;
   /** Whether a node with an empty data directory bootstraps a new cluster. */
   bootstraps: boolean;
-  /** Base URLs of nodes. A node with an empty data directory joins their cluster. */
+  /** The base URLs of the nodes whose cluster this node joins if its data directory is empty. */
   join: readonly string[];
   /** How to find the other nodes by DNS, when `join` is empty. */
   discover?: { hostName: string; expect: number };
@@ -42,13 +42,13 @@ export function parseBind(bind: string): Bind {
   return { host: match[1].replace(/^\[|\]$/g, ""), port };
 }
 
-/** `host:port`, with brackets for IPv6. */
+/** Formats an address as `host:port`, with brackets around an IPv6 host. */
 export const joinHostPort = ({ host, port }: Bind): string => `${host.includes(":") ? `[${host}]` : host}:${port}`;
 
-/** The server listens on all addresses of its machine. */
+/** Reports whether a host stands for all addresses of the machine. */
 export const isAnyHost = (host: string): boolean => ["", "0.0.0.0", "::"].includes(host);
 
-/** Checks an address that others use: it must have a host and a port. Throws an error for people. */
+/** Checks an address to which other nodes connect, and throws a readable error unless it has a host and a port. */
 export function checkPeerAddress(text: string): void {
   const { host, port } = parseBind(text);
   if (host === "" || port === 0)
@@ -80,7 +80,9 @@ export function parseKeys(text: string): Uint8Array[] {
   return keys.map((key) => Buffer.from(key, "hex"));
 }
 
-/** Values by name of the flag, which are valid on their own. `given`: those that are not defaults. Throws an error for people. */
+/**
+ * Builds the cluster options from the validated flag values. `given` has the names of the flags that the user has set.
+ */
 export function resolveClusterOptions(
   values: Readonly<Record<string, string>>,
   given: ReadonlySet<string>,
@@ -136,7 +138,9 @@ export function clusterConflict(
   return !bootstraps || joins || discovers || given.has("raft-bind") ? portConflict(values) : undefined;
 }
 
-/** Each shard has a port for the other nodes. */
+/**
+ * Checks that the shards' peer ports, which count up from `--raft-bind`, exist and do not include the port of `--bind`.
+ */
 function portConflict(values: Readonly<Record<string, string>>): [flag: string, why: string] | undefined {
   const { port: first } = parseBind(values["raft-bind"]);
   const last = first + Number(values["raft-shards"]) - 1;

@@ -16,7 +16,7 @@ const harmlessWith: Readonly<Record<string, readonly string[]>> = {
   "oidc-client-id": ["admin-password"],
 };
 
-/** A list of empty entries, as in `--join "$FIRST,$SECOND"`, is blank too. */
+/** Reports whether a value is blank. A list of empty entries, as from `--join "$FIRST,$SECOND"`, is blank too. */
 export function isBlank(value: string): boolean {
   return /^[\s,]*$/.test(value);
 }

@@ -4,20 +4,23 @@
 /** One setting of the server: a command line flag, an environment variable and a key of the configuration file. */
 export interface ServerFlag {
   /**
-   * Without dashes. The file uses the same name; the environment variable is `CORVO_` and the name in upper case with
-   * underscores.
+   * The flag's name without the leading dashes, which is also its key in the configuration file. The environment
+   * variable is `CORVO_` and the name in upper case with underscores.
    */
   name: string;
   kind: "text" | "bool" | "int" | "duration" | "bytes";
-  /** In the form in which users type it. */
+  /** The default value, written as a user would type it. */
   default: string;
   description: string;
-  /** Minimum of an int, a duration (ms) or bytes. */
+  /** The lowest allowed value of a number, a duration in milliseconds, or a size in bytes. */
   min?: number;
-  /** Maximum of an int, a duration (ms) or bytes. */
+  /** The highest allowed value of a number, a duration in milliseconds, or a size in bytes. */
   max?: number;
   oneOf?: readonly string[];
-  /** Set for flags that are accepted only for compatibility. The text is logged once at start if the flag is given. */
+  /**
+   * Explains why the flag has no effect, if it is accepted only for compatibility. This is logged at startup if the
+   * flag differs from its default.
+   */
   ignored?: string;
 }
 

@@ -29,16 +29,16 @@ import { type SharedFlags, sharedFlagsOf } from "./shared-flags.js";
 import { resolveSso, wrongSso } from "./sso-flags.js";
 import type { SsoSettings } from "./sso-settings.js";
 
-/** Settings of the server with all defaults applied. The names are those of the flags in camel case, with units. */
+/** The server's settings with all defaults applied. Most fields are named after their flag, with the unit added. */
 export interface ServerOptions {
   host: string;
   port: number;
   dataDir: string;
   nodeId: string;
-  /** Number of logs among which the queues are divided. */
+  /** The number of shards across which the namespaces are spread. */
   shards: number;
   cluster: ClusterOptions;
-  /** It is undefined if continuous backup is off. */
+  /** The settings of continuous backup, or undefined if it is off. */
   backup: BackupOptions | undefined;
   /** Whether the server only shows its data, and changes nothing. */
   inspect: boolean;
@@ -51,7 +51,7 @@ export interface ServerOptions {
   pendingMax: number;
   /** The maximum number of one queue's fetches in the log at a time, or 0 for no limit. */
   fetchesInFlightMax: number;
-  /** Maximum number of commands in one log entry. */
+  /** The maximum number of commands in one log entry. */
   entryCommandsMax: number;
   memoryBytesMax: number;
   payloadBytesMax: number;
@@ -82,13 +82,12 @@ export interface ServerOptions {
   compression: boolean;
   docs: boolean;
   shutdownTimeoutMs: number;
-  /** It is empty if no password is set. */
+  /** The admin password, or an empty string if none is set. */
   adminPassword: string;
-  /** Single sign-on. */
   sso: SsoSettings;
   /** Whether remote clients are served too while authentication is off. */
   insecureOpen: boolean;
-  /** In the form in which browsers send them. `*`: every origin. */
+  /** The origins that CORS allows, in the form in which browsers send them. `*` allows every origin. */
   corsOrigins: readonly string[];
   /** The networks of the trusted proxies, if there are any. */
   trustedProxies: BlockList | undefined;
@@ -99,13 +98,13 @@ export interface ServerOptions {
     writeRps: number;
     writeBurst: number;
   };
-  /** How often the use of keys is recorded. */
+  /** How often the time of each API key's last use is recorded. */
   keyUseIntervalMs: number;
   /** Where spans are posted. It is empty if they are printed to stdout, and undefined if tracing is off. */
   tracesUrl: string | undefined;
   logLevel: "debug" | "info" | "warn" | "error";
   logFormat: "text" | "json";
-  /** The API for clients of codeQ. */
+  /** The settings of the codeQ-compatible API. */
   codeq: CodeqSettings;
   /** Messages to log once at start. */
   notices: string[];
@@ -117,19 +116,22 @@ export interface ServerOptions {
   logClock?: LogClock & { readonly isInPast?: boolean };
   /** Lets tests pretend to be a later version with other engine levels. There is no flag for it. */
   levels?: Levels;
-  /** Tests that move the clock in long steps set it to infinity, so that a step is not taken for a pause of the server. */
+  /**
+   * The shortest gap in time that counts as a pause of the server. Tests that move the clock in long steps set it to
+   * infinity.
+   */
   pauseMsMin?: number;
 }
 
 /**
- * An invalid setting. The message names the flag and, unless it was given as a flag, where the value comes from.
- * Several errors have one line each.
+ * Reports invalid settings, one on each line. Each line names the flag, and where its value came from unless that was
+ * the command line.
  */
 export class OptionError extends Error {
   constructor(
     readonly flag: string,
     message: string,
-    /** Further invalid settings. */
+    /** The errors of the other invalid settings. */
     others: readonly OptionError[] = [],
   ) {
     super([`--${flag}: ${message}`, ...others.map((other) => other.message)].join("\n"));
@@ -221,11 +223,11 @@ export function resolveServerOptions(
 }
 
 interface ReadValues {
-  /** By name of the flag. */
+  /** The normalized value of every flag, by its name. */
   values: Record<string, string>;
-  /** Flags whose value was given. */
+  /** The names of the flags that the user has set. */
   named: Set<string>;
-  /** What the given values do not do. */
+  /** A notice for each flag that was set but has no effect. */
   ignored: string[];
 }
 
@@ -289,7 +291,10 @@ function wrongMemory(values: Record<string, string>): [flag: string, why: string
   return [["max-memory", why]];
 }
 
-/** The given value, and where it comes from unless it was a flag. */
+/**
+ * Returns a flag's value from the source with the highest precedence. `source` names that source for error messages,
+ * and is empty for the command line.
+ */
 function rawValue(
   flag: ServerFlag,
   given: GivenFlags,
@@ -311,7 +316,10 @@ function rawValue(
   return old !== undefined ? [old, " (from codeQ's settings)", true] : [flag.default, "", false];
 }
 
-/** Normalizes a value as text: numbers in ms, in bytes, or unchanged. Throws an error for people. */
+/**
+ * Validates a value and returns it as text, with durations in milliseconds and sizes in bytes. Throws a readable error
+ * if it is invalid.
+ */
 function readValue(flag: ServerFlag, raw: string): string {
   if (flag.kind === "duration" && raw === "" && flag.default === "") return "";
   const value =
@@ -432,7 +440,10 @@ function readConfigFile(path: string | undefined): Map<string, string> {
   return values;
 }
 
-/** The flag takes precedence over OpenTelemetry's variables for the endpoint, but not over those that turn tracing off. */
+/**
+ * Returns the value of `ServerOptions.tracesUrl`. The flag takes precedence over OpenTelemetry's endpoint variables,
+ * but not over those that turn tracing off.
+ */
 function tracesUrl(flag: string, enabled: boolean, env: NodeJS.ProcessEnv): string | undefined {
   if (env.OTEL_SDK_DISABLED?.toLowerCase() === "true" || env.OTEL_TRACES_EXPORTER === "none") return undefined;
   const withScheme = (url: string): string => (/^https?:\/\//.test(url) ? url : `http://${url}`);

@@ -14,15 +14,18 @@ import {
 import { joinHostPort, parseBind } from "./cluster-options.js";
 import type { ServerOptions } from "./options.js";
 
-/** Says how many shards a data directory has. Only those with several have this file. */
+/** This file records the number of shards. A data directory with a single shard does not have it. */
 const fileName = "shards.json";
 
-/** The data directory of one of several shards. */
+/** Returns a shard's data directory on a server that has several shards. */
 export function directoryOfShard(root: string, shard: number): string {
   return join(root, shardDirectoryName(shard));
 }
 
-/** Each shard has a directory and a peer port of its own. The port is that of `--raft-bind` plus its number. */
+/**
+ * Returns the options with a shard's own directory and peer port. That port is the port of `--raft-bind` plus the
+ * shard's number.
+ */
 export function optionsOfShard(options: ServerOptions, shard: number): ServerOptions {
   if (options.shards === 1) return options;
   const { peerBind, peerAddress } = options.cluster;
@@ -40,7 +43,7 @@ export function optionsOfShard(options: ServerOptions, shard: number): ServerOpt
 
 const failures = new WeakMap<object, number>();
 
-/** Notes in which shard an error arose, for `shardOfFailure`. */
+/** Awaits `work`. If it fails, this remembers the shard for `shardOfFailure` and `withShard`. */
 export async function inShard<T>(shard: number, work: Promise<T>): Promise<T> {
   try {
     return await work;
@@ -50,24 +53,24 @@ export async function inShard<T>(shard: number, work: Promise<T>): Promise<T> {
   }
 }
 
-/** The shard whose data caused an error. */
+/** Returns the shard whose data caused an error, or 0 if that is not known. */
 export const shardOfFailure = (cause: unknown): number => failures.get(cause as Error) ?? 0;
 
-/** The message of an error at the start, with the shard in which it arose. */
+/** Prefixes the message of a startup error with the directory of the shard that caused it. */
 export function withShard(message: string, cause: unknown, { shards }: Pick<ServerOptions, "shards">): string {
   const shard = shards === 1 ? undefined : failures.get(cause as Error);
   return shard === undefined ? message : `${directoryOfShard("", shard)}: ${message}`;
 }
 
-/** Where a node has the peer port of a shard. `first`: that of the first shard. */
+/** Returns a node's peer address for a shard, given its address for shard 0. */
 export function addressOfShard(first: string, shard: number): string {
   const { host, port } = parseBind(first);
   return joinHostPort({ host, port: port + shard });
 }
 
 /**
- * Checks that the data directory has the number of shards of `--raft-shards`, or notes it in a new one. It never changes,
- * because namespaces cannot move between shards.
+ * Checks that the data directory has as many shards as `--raft-shards` says, or records that number in a new directory.
+ * The number never changes, because namespaces cannot move between shards.
  */
 export async function settleShards({ dataDir, shards }: ServerOptions): Promise<void> {
   const root = resolve(dataDir);
@@ -106,7 +109,7 @@ async function directoriesIn(root: string): Promise<number | undefined> {
   return numbers.length === 0 ? undefined : Math.max(...numbers.map(Number)) + 1;
 }
 
-/** How many shards the data in this directory have. */
+/** Returns the number of shards in a data directory. */
 export async function shardsOf(root: string): Promise<number> {
   return shardsIn(await readWholeFile(nodeDisk(root), fileName)) ?? (await directoriesIn(root)) ?? 1;
 }

@@ -3,7 +3,6 @@ import { splitList } from "./cluster-options.js";
 import type { ServerFlag } from "./flag.js";
 import { issuerFault, readGrant, readGroupRoles, type SsoSettings } from "./sso-settings.js";
 
-/** Single sign-on. */
 export const ssoFlags: readonly ServerFlag[] = [
   {
     name: "oidc-issuer-url",
@@ -97,7 +96,7 @@ export const ssoFlags: readonly ServerFlag[] = [
   },
 ];
 
-/** Settings that do not fit together, with the reason. */
+/** Returns the single sign-on flags that are invalid or conflict with others, each with the reason. */
 export function wrongSso(values: Readonly<Record<string, string>>): [flag: string, why: string][] {
   const wrong: [string, string][] = [];
   const check = (flag: string, read: () => unknown): void => {

@@ -1,3 +1,5 @@
+// Tests that settings stored through the API cannot send the client secret to another issuer.
+
 import { create } from "@bufbuild/protobuf";
 import { SetSsoSettingsRequestSchema } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { expect, test } from "vitest";

@@ -2,36 +2,36 @@
 import type { SetSsoSettingsRequest } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { namespacePattern } from "@corvo/protocol";
 
-/** Settings for single sign-on. They come from flags; SetSsoSettings can replace some of them. */
+/** The settings for single sign-on. They come from flags, and `SetSsoSettings` can override some of them. */
 export interface SsoSettings {
   /** The issuer URL of the OpenID provider. It is empty if there is none. */
   issuer: string;
-  /** Client of the dashboard. */
+  /** The OAuth client ID that the dashboard uses. */
   clientId: string;
-  /** It is empty for a public client. */
+  /** The secret for `clientId`. It is empty for a public client. */
   clientSecret: string;
-  /** Client of the command line. */
+  /** The OAuth client ID that the CLI uses. */
   cliClientId: string;
-  /** Accepted audiences of tokens, in addition to both clients. */
+  /** The token audiences that are accepted in addition to the two client IDs. */
   audiences: readonly string[];
-  /** Scopes that people are asked for, separated by spaces. */
+  /** The scopes that are requested when a user signs in, separated by spaces. */
   scopes: string;
-  /** Claim with the groups of a person, or its path, like `realm_access.roles`. */
+  /** The name of the claim that lists a user's groups, or a path such as `realm_access.roles`. */
   groupClaim: string;
   /** The name of a claim that counts like `corvo_role`, or an empty string. */
   roleClaim: string;
   /** The name of a claim that counts like `corvo_namespace`, or an empty string. */
   namespaceClaim: string;
-  /** Roles by group. See `readGrant`. */
+  /** The roles that each group grants, in the form that `readGrant` parses. */
   groupRoles: Readonly<Record<string, readonly string[]>>;
   /** The role of people who get none from a claim or a group. If it is empty, they are rejected. */
   defaultRole: string;
   sessionMs: number;
-  /** Accept the headers of a SAML proxy, if it is one of the trusted proxies. */
+  /** Whether a trusted proxy can identify users through SAML headers. */
   samlHeaders: boolean;
 }
 
-/** A role in a namespace, written as `operator@acme`. Without a namespace, it applies in that of the person. */
+/** Parses a role such as `operator@acme`. Without a namespace, the role applies in the user's own namespace. */
 export function readGrant(text: string): { role: string; namespace: string | undefined } {
   const [role, namespace, ...rest] = text.split("@");
   if (role === "" || rest.length > 0 || (namespace !== undefined && !namespacePattern.test(namespace)))
@@ -41,7 +41,9 @@ export function readGrant(text: string): { role: string; namespace: string | und
   return { role, namespace };
 }
 
-/** Reads `{"admins": "admin", "mail": ["operator@acme", "worker"]}`. Throws an error for people. */
+/**
+ * Parses group roles such as `{"admins": "admin", "mail": ["operator@acme", "worker"]}`, or throws a readable error.
+ */
 export function readGroupRolesJson(json: string): Record<string, string[]> {
   let value: unknown;
   try {
@@ -88,13 +90,13 @@ export function issuerFault(text: string): string | undefined {
     : undefined;
 }
 
-/** What was stored with SetSsoSettings replaces the flags of the same meaning. */
+/** Returns the settings in effect. Those stored with `SetSsoSettings` override the corresponding flags. */
 export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | undefined): SsoSettings {
   if (stored === undefined) return flags;
   const provider = stored.provider === "oidc" && {
     issuer: stored.oidcIssuerUrl,
     clientId: stored.oidcClientId,
-    // The secret is sent to the issuer, so only the one that it was given for gets it.
+    // The secret is sent to the issuer, so it is dropped if the stored issuer differs from the one in the flags.
     clientSecret: stored.oidcIssuerUrl === flags.issuer ? flags.clientSecret : "",
     cliClientId: stored.oidcClientId === flags.clientId ? flags.cliClientId : stored.oidcClientId,
   };
@@ -107,7 +109,7 @@ export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | u
   };
 }
 
-/** Settings that were stored before their values were checked may be wrong. They grant nothing then. */
+/** Parses stored group roles. Invalid ones, which may have been stored before they were validated, grant nothing. */
 function storedGroupRoles(json: string): Record<string, string[]> {
   try {
     return readGroupRolesJson(json);

@@ -50,7 +50,10 @@ export async function forecastDisk(node: NodeDeps): Promise<Closable> {
   };
 }
 
-/** Returns undefined if the file is missing or damaged. The rates are then measured anew. */
+/**
+ * Loads the saved growth rates. Returns undefined if the file is missing or damaged, and the rates are then measured
+ * again.
+ */
 async function loadHistory(dataDir: string): Promise<GrowthHistory | undefined> {
   try {
     const history: GrowthHistory = JSON.parse(await readFile(join(dataDir, fileName), "utf8"));
@@ -62,7 +65,7 @@ async function loadHistory(dataDir: string): Promise<GrowthHistory | undefined> 
   }
 }
 
-/** Returns undefined while the node is catching up, or if the disk's size is unknown. */
+/** Measures the disk. Returns undefined while the node is catching up, or if the disk's size is unknown. */
 function measure(node: NodeDeps): DiskMeasurement | undefined {
   const { shards, reports, diskUsage, clock } = node;
   const { freeBytes, totalBytes } = reports.diskSpace();

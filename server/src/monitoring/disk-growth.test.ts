@@ -1,3 +1,5 @@
+// Tests the disk forecast against a simulated disk, with steady growth, retention, purges and sudden rises.
+
 import { expect, test } from "vitest";
 import { DiskGrowth, type DiskMeasurement, dayMs } from "./disk-growth.js";
 

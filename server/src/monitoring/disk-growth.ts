@@ -40,7 +40,7 @@ export interface DiskMeasurement {
 
 export interface Forecast {
   bytesPerDay: number;
-  /** This is infinite if the disk is not expected to fill within two weeks. */
+  /** The time until the disk is full. It is infinite if that is not expected within two weeks. */
   fullInMs: number;
   /** The part that grows fastest. */
   cause: "finished" | "unfinished" | "other";
@@ -49,7 +49,7 @@ export interface Forecast {
 /** A sum for each of `trends`, in which older values fade. Dividing it by the sum of the elapsed times gives a rate. */
 type Sums = number[];
 
-/** What must survive a restart. It can be stored as JSON. */
+/** The state of the moving averages, which is saved as JSON so that it survives a restart. */
 export interface GrowthHistory {
   measurements: number;
   totals: Partial<Record<"elapsedMs" | Forecast["cause"], Sums>>;
@@ -57,6 +57,7 @@ export interface GrowthHistory {
   arrivals: Record<string, Sums>;
 }
 
+/** Keeps moving averages of the disk's growth, and turns them into a forecast. */
 export class DiskGrowth {
   private last: DiskMeasurement | undefined;
 

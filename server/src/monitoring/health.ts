@@ -1,16 +1,19 @@
+// Decides whether this node is healthy and ready for clients, for `/healthz`, `/readyz` and the node's status.
+
 import type { Replica } from "@corvo/replica";
 import { groupFacts } from "../cluster/group-facts.js";
 import type { NodeDeps } from "../shards/deps.js";
 import { freeBytesOf } from "../util/free-space.js";
 
-/** What decides about the health of a node. */
+/** The parts of a node that its health depends on. */
 export interface HealthDeps extends Pick<NodeDeps, "membership" | "options"> {
   readonly replica: Replica;
 }
 
 /**
- * `read_only`: new jobs are rejected, everything else works. `degraded`: everything works, but a member does not answer.
- * `copying`: the node gets the state from the leader. `frozen`: all writes are rejected (see `Replica.freeze`).
+ * The overall state of a node. A `read_only` node rejects new jobs but serves everything else, and a `frozen` one
+ * rejects all writes. A `copying` node is receiving the leader's data. A `degraded` node works, but another node is
+ * unreachable or a shard has no leader.
  */
 export type NodeStatus = "starting" | "no_leader" | "copying" | "frozen" | "read_only" | "degraded" | "healthy";
 
@@ -29,7 +32,7 @@ export function nodeStatus({ replica, membership }: Pick<HealthDeps, "replica" |
 
 const addingSamples = "the server is adding sample data";
 
-/** Whether clients should use this node. Undefined: yes. */
+/** Returns why clients should not use this node, or undefined if it is ready. */
 export function whyNotReady(deps: HealthDeps): string | undefined {
   if (deps.replica.frozen && !deps.options.inspect) return deps.replica.frozen.message;
   if (deps.options.logClock?.isInPast) return addingSamples;
@@ -46,13 +49,13 @@ export function whyNotReady(deps: HealthDeps): string | undefined {
   return undefined;
 }
 
-/** Why this node cannot take a copy of the leader's data. */
+/** Returns the reason if this node lacks the disk space for a copy of the leader's data. */
 const noRoom = ({ membership }: Pick<HealthDeps, "membership">): string | undefined =>
   membership?.inAllShards.map((one) => one.copies?.noRoom).find((why) => why !== undefined);
 
 /**
- * Response of `/healthz`, always with status 200. `status` is only `ok` while storage accepts writes. `disk_full`
- * precedes the rejection of new jobs: the current log segment has room, but there is none for the next one.
+ * Returns the body of `/healthz`, whose HTTP status is always 200. `status` is `ok` only while storage accepts writes.
+ * `disk_full` is an early warning: the current log segment has room, but there is no space for the next one.
  */
 export async function health(deps: HealthDeps): Promise<Record<string, unknown>> {
   const { replica } = deps;

@@ -1,8 +1,13 @@
+// Logs every request at the level `debug`.
+
 import type { FinishedRequest } from "@corvo/transport";
 import { withoutKey } from "../auth/hide-key.js";
 import type { Log } from "../util/log.js";
 
-/** Writes a log line for each request, without query and headers, because they can contain secrets. */
+/**
+ * Returns the function that logs a finished request. It leaves out the query and the headers, because they can contain
+ * secrets.
+ */
 export function logRequest(log: Log): (request: FinishedRequest) => void {
   return ({ id, verb, path, status, grpcStatus, durationMs, peer }) =>
     log.debug("request", {

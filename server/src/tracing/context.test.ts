@@ -1,3 +1,5 @@
+// Tests the parsing and formatting of W3C trace contexts.
+
 import { expect, it } from "vitest";
 import { contextOf, traceparent } from "./context.js";
 

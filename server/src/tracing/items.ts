@@ -1,6 +1,12 @@
+// Finds and adds trace contexts in the encoded jobs of a batch or frame. It searches the bytes instead of decoding the
+// jobs, so that tracing costs almost nothing for jobs without a sampled trace.
+
 import { digitOf, traceparentBytes } from "./context.js";
 
-/** Encoded messages of a repeated field, as a generated reader reports them. Valid until that reader reads again. */
+/**
+ * The encoded messages of a repeated field, as a generated reader locates them. They are valid until that reader reads
+ * again.
+ */
 export interface Items {
   buf: Uint8Array;
   starts: ArrayLike<number>;
@@ -8,23 +14,29 @@ export interface Items {
   count: number;
 }
 
-/** Tag and length of field 128, `traceparent`, in every message: a trace context has 55 bytes. */
+/**
+ * The bytes that precede a trace context: the tag of `traceparent`, which is field 128 in every message, and its length
+ * of 55.
+ */
 const head = Buffer.from([0x82, 0x08, traceparentBytes]);
-/** The last two bytes of it. JSON text does not contain this control character, so a search for them is fast. */
+/**
+ * The last two bytes of that prefix. They start with a control character that JSON cannot contain, so searching for
+ * them is fast.
+ */
 const rare = head.subarray(1);
 
-/** Buffer's method works on any bytes. Making a Buffer of them would take as long as the search. */
+/** Calls Buffer's `indexOf` directly on the array, because creating a Buffer would take as long as the search. */
 const indexOfRare = (buf: Uint8Array, from: number): number => Buffer.prototype.indexOf.call(buf, rare, from);
 
-/** False: no item of this message has a trace context. */
+/** Returns false if it is certain that no item in this message has a trace context. */
 export const mayHaveContexts = (buf: Uint8Array): boolean => indexOfRare(buf, 0) >= 0;
 
-/** A search for each of so many bytes costs about as much as decoding. Real contexts are further apart. */
+/** One false match per this many bytes makes searching as slow as decoding, so the search then gives up. */
 const bytesPerMiss = 64;
 
 /**
- * The next item from `from` on with a trace context. -1: none. Nothing is decoded, so a frame without one costs a scan
- * of its bytes. In rare cases it returns an item that contains the same bytes elsewhere, or many similar ones.
+ * Returns the index of the next item from `from` on that has a trace context, or -1 if there is none. It only searches
+ * the bytes, so it can also return an item that happens to contain the same bytes, or many similar ones.
  */
 export function nextCarrier({ buf, starts, ends, count }: Items, from: number, sampledOnly: boolean): number {
   if (from >= count) return -1;
@@ -45,7 +57,7 @@ function hasSampledFlag(lastByte: number): boolean {
   return (digitOf(lastByte) & 1) === 1;
 }
 
-/** A trace context for an item without one. */
+/** A trace context to add to the item with this index. */
 export interface Added {
   item: number;
   traceparent: string;
@@ -54,10 +66,10 @@ export interface Added {
 /** Adds these contexts, which are sorted by item. All other bytes are copied unchanged. */
 export function addContexts({ buf, starts, ends }: Items, added: readonly Added[]): Uint8Array {
   if (added.length === 0) return buf;
-  // The length of an item can need one more byte.
+  // Each item grows by its context, and its length prefix may need one more byte.
   const room = added.length * (head.length + traceparentBytes + 1);
   const out = Buffer.allocUnsafe(room + buf.length);
-  out.set(buf, room); // moving its parts forward from there needs no views
+  out.set(buf, room); // `copyWithin` can then move the parts forward without creating views.
   let at = 0;
   let copied = 0;
   const copy = (start: number, end: number): void => {
@@ -65,7 +77,7 @@ export function addContexts({ buf, starts, ends }: Items, added: readonly Added[
     at += end - start;
   };
   for (const { item, traceparent } of added) {
-    let length = starts[item] - 1; // start of the item's length, in which all bytes but the last have the high bit
+    let length = starts[item] - 1; // The loop finds the start of the varint with the item's length.
     while ((buf[length - 1] & 0x80) !== 0) length--;
     copy(copied, length);
     at = putVarint(out, at, ends[item] - starts[item] + head.length + traceparentBytes);
@@ -84,12 +96,12 @@ export function addContext(body: Uint8Array, traceparent: string): Uint8Array {
   return bytes.includes(head) ? body : Buffer.concat([bytes, head, Buffer.from(traceparent, "latin1")]);
 }
 
-/** The same memory, with the methods for text and searches. */
+/** Returns a Buffer that shares the array's memory, for its text and search methods. */
 function bufferOf(buf: Uint8Array): Buffer {
   return buf instanceof Buffer ? buf : Buffer.from(buf.buffer, buf.byteOffset, buf.byteLength);
 }
 
-/** Returns the end of the varint. */
+/** Writes a varint, and returns the offset after it. */
 function putVarint(out: Uint8Array, start: number, value: number): number {
   let at = start;
   let left = value;

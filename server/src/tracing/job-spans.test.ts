@@ -1,3 +1,5 @@
+// Tests the spans of single jobs in frames, and that jobs without a sampled trace are not decoded.
+
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import {
   AckBatchItemReader,

@@ -1,3 +1,5 @@
+// Tests that the number of open job spans is limited, and that ended spans are released.
+
 import { ManualClock } from "@corvo/protocol";
 import * as api from "@opentelemetry/api";
 import { expect, it } from "vitest";

@@ -2,7 +2,7 @@
 import type { Attributes, Span, SpanContext, SpanKind } from "@opentelemetry/api";
 import { endSpan, type Tracer } from "./tracer.js";
 
-/** An open span takes about 1 KB, and five bytes of a request can start one. */
+/** The maximum number of open spans. Each takes about 1 KB, and five bytes of a request are enough to start one. */
 const openMax = 32_768;
 
 /** Counts the open spans of all frames and batches. Above the limit, it drops the spans of the oldest. */

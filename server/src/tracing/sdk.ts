@@ -80,7 +80,10 @@ export async function startSdk({ url, serviceName, sampling, clock, log }: SdkOp
   return { http, store, close };
 }
 
-/** The batch processor reports a failure as a stack trace in JSON. This reports its message first. */
+/**
+ * Wraps an exporter so that a failure is logged with its message. The batch processor would only report a stack trace
+ * in JSON.
+ */
 function reportingFailures(exporter: SpanExporter, warn: (problem: string) => void): SpanExporter {
   return {
     export: (spans, done) =>

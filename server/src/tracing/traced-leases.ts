@@ -1,21 +1,26 @@
+// Remembers which leased jobs have a sampled trace, so that the acknowledgements of all other jobs need not be decoded.
+
 import { digitOf } from "./context.js";
 
-/** Above this number the oldest are removed, and their acks have no spans. */
+/** Above this number of jobs the oldest are forgotten, and their acknowledgements get no spans. */
 const leasesMax = 10_000;
-/** Number of hexadecimal digits at the end of a job ID that identify it here. */
+/** A job is identified by this many hexadecimal digits at the end of its ID. */
 const digits = 6;
 
-/** A set of job IDs that is queried with encoded IDs. Another ID with the same end counts as the same. */
+/** A set of job IDs that works directly on a request's bytes. IDs that end with the same digits count as the same. */
 export class TracedLeases {
   private readonly tails = new Set<number>();
-  /** How many of them end with each pair of digits. Every ack is looked up, and this rules out most. */
+  /**
+   * The number of IDs that end with each pair of digits. Every acknowledgement is looked up, and this rules out most of
+   * them quickly.
+   */
   private readonly counts = new Uint16Array(256);
 
   get size(): number {
     return this.tails.size;
   }
 
-  /** `end`: end of the ID. */
+  /** Adds the job ID that ends at the offset `end` in `buf`. */
   add(buf: Uint8Array, end: number): void {
     const tail = tailOf(buf, end);
     if (this.tails.has(tail)) return;

@@ -21,7 +21,7 @@ export interface SpanStart {
   links?: otel.Link[];
 }
 
-/** Records every span that it starts. Callers ask `Sampling` first. */
+/** Starts spans, all of which are recorded. Callers must therefore ask `Sampling` first. */
 export class Tracer {
   constructor(
     private readonly api: Pick<typeof otel, "trace" | "ROOT_CONTEXT">,

@@ -12,10 +12,10 @@ import { UploadThread } from "./upload-thread.js";
 const deletesAtOnce = 8;
 const patienceMs = 60_000;
 const retryPauseMs = 3000;
-/** A smaller object costs the main thread only a few milliseconds. */
+/** Objects of at least this size go to the upload thread. Smaller ones cost the main thread only a few milliseconds. */
 const threadBytesMin = 256 * 1024;
 
-/** All methods reject with a `BackupError`. */
+/** Gives access to a backup's objects, and encrypts and decrypts them. Its methods reject with a `BackupError`. */
 export class Bucket {
   readonly url: string;
   /**
@@ -24,7 +24,9 @@ export class Bucket {
    */
   isPatient = false;
   private readonly store: ObjectStore;
-  /** A folder has none, because it must run one operation at a time. */
+  /**
+   * The thread that uploads large objects. A backup in a folder has none, because it must run one operation at a time.
+   */
   private readonly thread: UploadThread | undefined;
   private readonly closing = new AbortController();
   private readonly hint: string;
@@ -46,7 +48,7 @@ export class Bucket {
       : "check that the bucket exists, and check --backup-endpoint, AWS_REGION and your AWS credentials";
   }
 
-  /** See `ObjectStore.put`. */
+  /** Encrypts and writes an object. With `ifAbsent`, it resolves to false instead of replacing an existing object. */
   async put(
     path: string,
     content: Uint8Array,
@@ -70,7 +72,7 @@ export class Bucket {
     return this.put(path, Buffer.from(JSON.stringify(value)), { ifAbsent });
   }
 
-  /** Rejects with `ObjectDamaged` if the object is missing or has been changed. */
+  /** Downloads and decrypts an object. Rejects with `ObjectDamaged` if it is missing or has been changed. */
   async get(path: string): Promise<Buffer> {
     return (await this.prefetch(path))();
   }

@@ -1,4 +1,4 @@
-// What `corvo backups`, `corvo restore` and `corvo verify` do with a continuous backup. They only read from the bucket.
+// Implements `corvo backups`, `corvo restore` and `corvo verify` for a continuous backup. They only read the bucket.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -36,16 +36,19 @@ export async function listBackupPeriods(options: BucketOptions): Promise<BackupP
 }
 
 export interface BucketRestore extends Omit<TimelineRestore, "nowMs"> {
-  /** A new or empty directory. Without it, the restore is rehearsed in a temporary directory. */
+  /** The new or empty directory to restore into. Without it, the backup is only verified, in a temporary directory. */
   dataDir?: string;
   timeline?: number;
-  /** The only cluster from which the backup may come. */
+  /** If this cluster ID is set, a backup of any other cluster is rejected. */
   cluster?: string;
   /** Stops the download, so that the restore fails and cleans up. */
   signal?: AbortSignal;
 }
 
-/** Throws `BackupError`, `RestoreRejected` or `ProgramTooOld`, and then leaves no data behind. */
+/**
+ * Restores a continuous backup. If it throws `BackupError`, `RestoreRejected` or `ProgramTooOld`, it leaves no data
+ * behind.
+ */
 export async function restoreFromBucket(options: BucketOptions, request: BucketRestore): Promise<RestoredTimeline> {
   const bucket = new Bucket(options, systemClock);
   request.signal?.addEventListener("abort", () => bucket.close());

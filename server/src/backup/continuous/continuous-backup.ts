@@ -33,6 +33,7 @@ const closeMsMax = { alone: 20_000, withPeers: 3000 };
 /** A longer lag is reported as a problem, even if no request has failed. */
 const lagMsMax = 30_000;
 
+/** Coordinates the uploaders of all shards, and makes a single server read-only if another one has replaced it. */
 export class ContinuousBackup implements BackgroundWork {
   private readonly bucket: Bucket;
   private readonly uploaders: Uploader[];
@@ -40,9 +41,12 @@ export class ContinuousBackup implements BackgroundWork {
   private readonly watching: Task;
   private readonly upkeep: Task;
   private claim: Claim | undefined;
-  /** See `Claim.isStarting`. */
+  /** Whether this is a single server that began with an empty directory and is still waiting for its first bases. */
   private isStarting = false;
-  /** It is set when another server has taken this one's place or has written a different history, which is final. */
+  /**
+   * The reason why this server is read-only: another server has taken its place, or has written a different history. It
+   * is never cleared.
+   */
   private replaced: BackupError | undefined;
   private stopTimer: (() => void) | undefined;
 
@@ -86,7 +90,10 @@ export class ContinuousBackup implements BackgroundWork {
     }
   }
 
-  /** Rejects if the disk was rolled back. A new or restored server also waits for its first bases. */
+  /**
+   * Starts the backup of a single server, and rejects if its disk was rolled back. A new or restored server also waits
+   * for its first bases.
+   */
   private async startAlone(wasEmpty: boolean): Promise<void> {
     const { uploaders } = this;
     this.isStarting = wasEmpty;
@@ -203,7 +210,7 @@ export class ContinuousBackup implements BackgroundWork {
         isStarting: this.isStarting,
       });
     }
-    // A full bucket fails this test, and retention needs the claim to make room.
+    // A failed test write is ignored, because the bucket may be full, and retention needs the claim to make room.
     if (!(await bucket.hasConditionalWrites().catch(() => true)))
       log.warn("the backup's bucket ignores conditional writes, so --restore-if-empty cannot restore from it");
     log.info("continuous backup is on", { url: bucket.url, timeline: claim.number });

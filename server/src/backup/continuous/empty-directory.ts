@@ -57,7 +57,10 @@ export async function prepareEmptyDirectory(
   }
 }
 
-/** Empty folders and files that hold no jobs do not count, because a start that failed can leave them behind. */
+/**
+ * Reports whether a directory has data. Empty folders and files without jobs do not count, because a failed start can
+ * leave them behind.
+ */
 async function hasData(directory: string): Promise<boolean> {
   for (const name of await readdir(directory)) {
     if (/^(identity|cluster\.json)(\.copy)?$|\.(seg|snap|ldb)$/.test(name)) return true;

@@ -1,6 +1,6 @@
 // The errors of continuous backup. Their messages are written for operators.
 
-/** Something that prevents a backup, a restore or a start. `hint` says what to do about it. */
+/** An error that prevents a backup, a restore or a start. `hint` tells the operator what to do about it. */
 export class BackupError extends Error {
   override name = "BackupError";
 

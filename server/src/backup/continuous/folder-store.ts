@@ -13,13 +13,17 @@ const hangs = "the folder has not responded for two minutes";
 
 const hasCode = (cause: unknown, code: string): boolean => (cause as NodeJS.ErrnoException).code === code;
 
-/** A file system without hard links replaces the file, like a bucket that ignores conditional writes. */
+/**
+ * Creates a hard link, which fails if the file exists. On a file system without hard links it replaces the file, like a
+ * bucket that ignores conditional writes.
+ */
 const linkIfSupported = (from: string, to: string): Promise<void> =>
   link(from, to).catch((cause) => {
     if (!["EPERM", "ENOTSUP", "ENOSYS", "EMLINK"].some((code) => hasCode(cause, code))) throw cause;
     return rename(from, to);
   });
 
+/** Stores objects as files. Each file is synced under a temporary name first, so a reader never sees half an object. */
 export class FolderStore implements ObjectStore {
   private last: Promise<unknown> = Promise.resolve();
   private isBusy = false;

@@ -18,15 +18,19 @@ export interface Moment {
   timeMs: number;
 }
 
+/** A full backup of one shard, from which a restore replays the log. */
 export interface Base extends Moment {
-  /** The time at which the upload began, a dot, and random digits. */
+  /** The ID consists of the time at which the upload began, a dot, and random digits. */
   id: string;
   parts: number;
   /** The number of archive ranges that were damaged on the server's disk, and that the base therefore lacks. */
   damaged: number;
 }
 
-/** The moment is that of the object's last entry. Its time is 0 if no entry has one. */
+/**
+ * An object with consecutive log entries. `index` and `timeMs` describe its last entry, and `timeMs` is 0 if no entry
+ * has a time.
+ */
 export interface LogObject extends Moment {
   path: string;
   first: number;
@@ -43,7 +47,10 @@ export interface LogContent {
   stateHash?: { low: number; high: number };
 }
 
-/** The moment is the latest one that can be restored. Its index is 0 before the first base. */
+/**
+ * Says how far a shard's history reaches. `index` and `timeMs` are the latest moment that can be restored, and `index`
+ * is 0 before the first base.
+ */
 export interface Status extends Moment {
   writtenMs: number;
   /** Identifies the uploaded log, as in `LogContent`, whose objects retention may have deleted. */
@@ -68,6 +75,7 @@ export const digestOf = ({ term, type, data }: LoggedEntry): string => `${term}-
 /** A log object has a line of JSON, and then for each entry its term (8 bytes), type (4), length (4) and data. */
 export const entryHeadBytes = 16;
 
+/** Names, lists and writes the objects of one shard within one timeline. */
 export class ShardHistory {
   readonly folder: string;
   readonly statusPath: string;
@@ -163,7 +171,10 @@ export function endOfLog({ index, timeMs }: Moment, log: readonly LogObject[]): 
   return end;
 }
 
-/** Membership changes and the empty entry of a new leader have no commands and no time. */
+/**
+ * Reports whether an entry has commands, and thus a time. Membership changes and a new leader's empty entry have
+ * neither.
+ */
 export const hasCommands = ({ type, data }: LoggedEntry): boolean => type === 0 && data.length > 0;
 
 export function decodeLog({ first }: LogObject, bytes: Buffer): LogContent {

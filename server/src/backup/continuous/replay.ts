@@ -43,11 +43,12 @@ export function missingLog({ folder }: ShardHistory, first: number, last: number
   );
 }
 
+/** Replays the log objects that follow one base, up to a target time. */
 export class Replay {
   /** The moments that have been reached, beginning with the base. After a failure, the last one can still be restored. */
   reached: Moment[];
   hasStarted = false;
-  /** Damaged objects. They do no harm if other objects have the same entries. */
+  /** The damaged objects that the replay has met. They do no harm if other objects have the same entries. */
   readonly damage: ObjectDamaged[] = [];
   /** The digests of the entries that later objects repeat or follow, by index. */
   private readonly known = new Map<number, { digest: string; path: string }>();
@@ -60,13 +61,19 @@ export class Replay {
     private readonly objects: readonly LogObject[],
     /** The replay stops before the first entry after this time. */
     private readonly atMs: number,
-    /** The state at this index already belongs to that time, so the replay can do without damaged objects after it. */
+    /**
+     * The replay must reach this index. The state there is already valid for `atMs`, so later damaged objects do no
+     * harm.
+     */
     private readonly indexMin: number,
   ) {
     this.reached = [base];
   }
 
-  /** Awaits `afterObject` after each object. Throws `ObjectDamaged` or `ProgramTooOld`. */
+  /**
+   * Applies the objects to the engine, and awaits `afterObject` after each one. Throws `ObjectDamaged` or
+   * `ProgramTooOld`.
+   */
   async run(engine: Engine, afterObject: (bytes: number) => Promise<void>): Promise<void> {
     this.hasStarted = true;
     let count = 0;
@@ -98,7 +105,7 @@ export class Replay {
     return this.atMs !== Infinity && this.reader.read(data).logTimeMs > this.atMs;
   }
 
-  /** Returns false instead of applying an entry that is too late. */
+  /** Applies an entry. Returns false without applying it if the entry is later than the target time. */
   private apply(engine: Engine, entry: LoggedEntry, { path }: LogObject): boolean {
     try {
       if (!hasCommands(entry)) engine.skip(entry.index, entry.term);

@@ -25,6 +25,7 @@ export interface ShardRestoreOptions<Result> {
 
 const baseFile = "base.tmp";
 
+/** Runs the restore of one shard, and records the damage that it meets and the time that it reaches. */
 export class ShardRestore<Result> {
   /** The damaged objects that were met, whether or not the restore could avoid them. */
   readonly damage: ObjectDamaged[] = [];
@@ -45,7 +46,8 @@ export class ShardRestore<Result> {
     const needed = Math.max(earlier[0]?.index ?? 0, status && status.timeMs <= atMs ? status.index : 0);
     let failure: ObjectDamaged | undefined;
     let brokenIndex = 0;
-    // The log has the records that the server's disk damaged later, so an older base can give a more complete result.
+    // Bases with the least damage are tried first. The log still has the records that the server's disk damaged later,
+    // so an older base can give a more complete result.
     for (const base of usable.toSorted((a, b) => a.damaged - b.damaged)) {
       if (base.index < brokenIndex) continue;
       const log = await history.log(base.index + 1);
@@ -72,7 +74,7 @@ export class ShardRestore<Result> {
         const last = replay.hasStarted ? replay.reached.findLast(({ timeMs }) => timeMs > 0) : undefined;
         if (last === undefined) continue;
         this.timeMs = Math.max(this.timeMs, last.timeMs);
-        // Every older base needs the same object.
+        // Older bases are skipped, because their replay would need the same damaged object.
         brokenIndex = last.index + 1;
       }
     }

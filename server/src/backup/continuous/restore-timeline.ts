@@ -34,7 +34,10 @@ export interface RestoredTimeline extends RestoredBackup {
   damagedObjects: string[];
 }
 
-/** Returns the only timeline that has the moment, or by default the newest one whose server has accepted requests. */
+/**
+ * Returns the only timeline that contains `atMs`. Without a time, it returns the newest timeline whose server has
+ * accepted requests.
+ */
 export async function chooseTimeline(
   bucket: Bucket,
   all: readonly Timeline[],

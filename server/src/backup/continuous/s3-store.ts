@@ -9,7 +9,7 @@ import { withTimeLimit } from "./time-limit.js";
 
 const attemptsMax = 3;
 const credentialsMsMax = 20_000;
-/** A transfer has ten seconds, and one more for every 128 KB. */
+/** A transfer times out after ten seconds, plus one second for every 128 KB. */
 const timeoutMsFor = (bytes: number): number => 10_000 + bytes / 128;
 
 interface S3Request {
@@ -38,9 +38,10 @@ async function loadLibraries() {
   return { AwsV4Signer, credentials: defaultProvider({ ignoreCache: true }), xml };
 }
 
+/** Stores objects through signed S3 requests, and retries those that fail temporarily. */
 export class S3Store implements ObjectStore {
   private readonly bucketUrl: string;
-  /** It is empty, or ends with a slash. */
+  /** The prefix of all object keys. It is either empty or ends with a slash. */
   private readonly prefix: string;
   private readonly region: string;
   private loaded: ReturnType<typeof loadLibraries> | undefined;
@@ -56,7 +57,7 @@ export class S3Store implements ObjectStore {
     this.region = region;
     const amazon = `s3.${region}.amazonaws.com`;
     if (endpoint !== "") this.bucketUrl = `${endpoint.replace(/\/+$/, "")}/${bucket}`;
-    // Amazon's certificate does not cover a host name with further dots.
+    // A bucket name with dots goes into the path, because Amazon's certificate does not cover such a host name.
     else this.bucketUrl = bucket.includes(".") ? `https://${amazon}/${bucket}` : `https://${bucket}.${amazon}`;
   }
 
@@ -115,7 +116,8 @@ export class S3Store implements ObjectStore {
         if (status < 300) return body;
         const { "if-none-match": condition, ...headers } = request.headers ?? {};
         if (status === 501 && condition) return this.send({ ...request, headers });
-        // The rest of an error's body can quote the request's credentials, and a proxy's error page need not be XML.
+        // Only the error code is used. The rest of the body can quote the request's credentials, and a proxy's error
+        // page need not be XML.
         const code = /<Code>([\w.]+)<\/Code>/.exec(String(body))?.[1] ?? "";
         if (code === expected) return undefined;
         const isDenied = status === 403 || code === "ExpiredToken";

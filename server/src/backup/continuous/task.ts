@@ -1,6 +1,7 @@
 // A piece of the backup's background work. It never runs twice at once, and backs off after a failure.
 import type { Clock } from "@corvo/protocol";
 
+/** Runs one function whenever it is polled and its pause has passed, and remembers its last error. */
 export class Task {
   /** The current run. It never rejects. */
   running: Promise<void> | undefined;

@@ -4,6 +4,7 @@ import type { Bucket } from "./bucket.js";
 import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
 import { type Period, ShardHistory, type Status } from "./history.js";
 
+/** The content of `timelines/NUMBER`, which assigns a timeline to one cluster. */
 export interface Claim {
   number: number;
   clusterId: string;

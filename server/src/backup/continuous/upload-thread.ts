@@ -20,6 +20,7 @@ export interface UploadResponse {
   failure?: { message: string; hint: string };
 }
 
+/** Starts the upload thread on demand, sends it objects, and matches its responses to the running uploads. */
 export class UploadThread {
   private worker: Worker | undefined;
   private isReady = false;

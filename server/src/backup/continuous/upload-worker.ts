@@ -1,4 +1,4 @@
-// The program of the thread that upload-thread.ts starts.
+// Runs in the thread that upload-thread.ts starts. It uploads each object that it receives, and reports the result.
 import { parentPort, workerData } from "node:worker_threads";
 import { systemClock } from "@corvo/protocol";
 import { Bucket } from "./bucket.js";

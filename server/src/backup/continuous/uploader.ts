@@ -34,7 +34,7 @@ interface Position {
   uploaded: Moment & { digest?: string };
   /** The latest moment that can be restored. It falls behind `uploaded` while a base is needed. */
   restorable: Moment;
-  /** It is set after a gap. The log then cannot be replayed until there is a base with at least this index. */
+  /** After a gap in the uploaded log, nothing newer can be restored until there is a base with at least this index. */
   needsBaseFrom?: number;
   base?: Base;
   /** The size of the log since `base`. */
@@ -55,6 +55,7 @@ const clockSkewMsMax = 60_000;
 
 export const upkeepPauses = { afterSuccessMs: 3_600_000, afterFailureMsMax: 600_000 };
 
+/** Uploads one shard's log and bases while this node leads the shard, and tracks how far the backup is behind. */
 export class Uploader {
   readonly log: Task;
   readonly base: Task;
@@ -104,7 +105,7 @@ export class Uploader {
     return !this.needsBase && this.position?.uploaded.index === this.deps.shard.replica.engine.appliedIndex;
   }
 
-  /** Call this once in every interval. */
+  /** Starts an upload if one is due. Call it once per `--backup-interval`. */
   poll(): void {
     if (this.isCurrent) this.safeMs = this.nowMs();
     this.log.poll();
@@ -115,7 +116,7 @@ export class Uploader {
     const { replica, membership } = this.deps.shard;
     await replica.whenIdle();
     await this.log.running;
-    // A follower does this too, because a cluster whose nodes all stop at once has no leader.
+    // A follower uploads too, because a cluster whose nodes all stop at once has no leader.
     const position = await this.locate();
     if (membership?.hasPeers) {
       if (!this.needsBase) await this.uploadLog(position, false);
@@ -162,7 +163,7 @@ export class Uploader {
     // Retention comes first, because a full bucket fails every upload. It would delete the parts of a very slow base, though.
     if (!this.needsBase || this.base.running === undefined) this.upkeep.poll();
     const { isStatusDue } = this;
-    // After a snapshot, an erasure may be waiting to delete the log.
+    // No upload is postponed after a snapshot, because an erasure may be waiting to delete the log.
     const mayPostpone = !isStatusDue && (shard.snapshotter.latest?.index ?? 0) <= position.uploaded.index;
     await this.uploadLog(position, mayPostpone);
     if (isStatusDue) await this.writeStatus(position);
@@ -181,7 +182,7 @@ export class Uploader {
     if (this.position?.term === term) return this.position;
     const [status, bases] = await Promise.all([history.status().catch(ignoreDamage), history.bases()]);
     const base = bases.at(-1);
-    // The status saves listing a day of objects.
+    // Starting from the status avoids listing a whole day of log objects.
     const start = (status?.base && status) ?? base ?? { index: 0, timeMs: 0 };
     const log = await history.log(start.index);
     const end = endOfLog(start, log);
@@ -258,7 +259,7 @@ export class Uploader {
     if (log.firstIndex > position.uploaded.index + 1)
       this.startOver(position, "the log was deleted before it was uploaded");
     const { appliedIndex, events } = shard.replica.engine;
-    // A follower may be stopping because its state is wrong.
+    // Only a leader uploads its state hash, because a follower may be stopping precisely because its state is wrong.
     const stateHash = this.leads ? shard.replica.engine.stateHash : undefined;
     const [timeMs, lastEvent, from] = [this.nowMs(), events.lastSeq, position.uploaded.index + 1];
     let entries: LoggedEntry[] = [];
@@ -289,9 +290,10 @@ export class Uploader {
     return hasCommands(entry) && this.reader.read(entry.data).count === 1 && this.reader.command(0).verb === Verb.TICK;
   }
 
-  /** `untilMs` is a time at which the shard had applied no further entry. */
+  /** Uploads one log object. `untilMs` is a time at which the shard had not yet applied any later entry. */
   private async put(position: Position, content: LogContent, untilMs?: number): Promise<void> {
-    // The name has the time from the log. A leader that has been replaced without knowing it would claim too much otherwise.
+    // The object's name takes its time from the log and not from the clock. Otherwise a leader that has been replaced
+    // without knowing it would claim to cover too long a period.
     const timed = content.entries.findLast(hasCommands);
     const timeMs = timed ? this.reader.read(timed.data).logTimeMs : 0;
     const last = content.entries.at(-1)!;

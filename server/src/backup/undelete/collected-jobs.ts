@@ -38,9 +38,10 @@ interface UndeleteSummary {
 
 const batchJobsMax = 500;
 const batchBytesMax = 512 * 1024;
-/** A request has the copy in Base64, which is a third longer. */
+/** The largest copy that fits into a request, where Base64 makes it a third longer. */
 const copyBytesMax = (limits.messageBytesMax * 3) / 4 - 1024;
 
+/** Stores the chosen jobs in SQLite, and lists them in batches and as a summary. */
 export class CollectedJobs {
   private readonly statements = new Map<string, Statement>();
 
@@ -64,7 +65,7 @@ export class CollectedJobs {
     this.sql("REPLACE INTO jobs VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)").run(...row, JSON.stringify(notes));
   }
 
-  /** Returns false if there is no such job. */
+  /** Removes a job and its copy. Returns false if there is no such job. */
   remove(seq: number): boolean {
     this.sql("DELETE FROM copies WHERE seq = ?").run(seq);
     return this.sql("DELETE FROM jobs WHERE seq = ?").run(seq).changes > 0;

@@ -16,12 +16,16 @@ function recordOf({ key, seq, bytes }: Row): ArchivedRecord {
   return { seq, bytes, place, isValue: false };
 }
 
+/** Stores the archive's records in a temporary SQLite table, by their place in the archive. */
 export class ScratchArchive {
   private readonly job = new ArchivedJobReader();
   private readonly insert: Statement;
   private readonly select: Statement<[number], Row>;
 
-  /** Replaces the database's previous archive. A value has no queue. The indexes are built only if they are needed. */
+  /**
+   * Replaces the database's previous archive. Rows for large values have no queue, and indexes are built only when they
+   * are needed.
+   */
   constructor(private readonly db: Database) {
     db.exec("DROP TABLE IF EXISTS archive; CREATE TABLE archive(key INTEGER PRIMARY KEY, seq, queue, bytes)");
     this.insert = db.prepare("INSERT INTO archive VALUES(?, ?, ?, ?)");

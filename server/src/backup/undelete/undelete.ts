@@ -37,13 +37,13 @@ export interface LiveServer {
 /** Chooses jobs. An empty value matches all of them, and times are in Unix milliseconds. */
 export interface UndeleteSelection {
   namespace: string;
-  /** The names have a namespace prefix unless they are in `namespace`, or in `default` if that is empty. */
+  /** The names of the queues. A name without a prefix is in `namespace`, or in `default` if that is empty. */
   queues: readonly string[];
   ids: readonly string[];
   states: readonly string[];
   /** The period in which the jobs were deleted. Without it, all jobs of one moment are chosen, and count as outdated. */
   deleted?: { sinceMs: number; untilMs: number };
-  /** That moment, for a continuous backup. */
+  /** The moment of a continuous backup whose jobs are chosen if `deleted` is not set. */
   atMs?: number;
   /** The cluster that has written the backup. The default is the live one. */
   clusterId?: string;
@@ -57,11 +57,15 @@ interface ReadOptions {
   onProgress(share: number, phase: string): void;
 }
 
-/** A shard that logs nothing but ticks uploads them with its next status. */
+/**
+ * How long to wait for the backup to catch up. A shard that logs nothing but ticks uploads them only with its next
+ * status.
+ */
 const uploadWaitMs = 2 * statusIntervalMs;
 
+/** One run of `corvo undelete`. `read` collects the jobs and previews their outcomes, and `send` brings them back. */
 export class Undelete {
-  /** Before `send`, their outcomes are a preview. */
+  /** The chosen jobs. Until `send` has run, their outcomes are only a preview. */
   readonly jobs: CollectedJobs;
   readonly warnings = new Set<string>();
   /** Whether the backup lacks the server's latest changes, and possibly some of the deletions. */

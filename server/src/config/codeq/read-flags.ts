@@ -1,8 +1,13 @@
+// Translates those of codeQ's settings that have an equivalent in Corvo into server flags and OpenTelemetry variables.
+
 import { isTrue, type SettingValues } from "./setting-values.js";
 
 type Flag = [name: string, value: string];
 
-/** codeQ's settings that are flags of the server here. */
+/**
+ * Returns the flag values that follow from codeQ's settings, by flag name. Messages for the operator are added to
+ * `notices`.
+ */
 export function flagsOf(given: SettingValues, notices: string[]): Map<string, string> {
   const flags = new Map<string, string>();
   const port = given.positive("port", 0);
@@ -17,7 +22,10 @@ export function flagsOf(given: SettingValues, notices: string[]): Map<string, st
   return flags;
 }
 
-/** The node that bootstraps bootstraps the cluster, and the others join it through any of their peers. */
+/**
+ * Translates codeQ's Raft settings. The node with `raft.bootstrap` creates the cluster, and the others join through any
+ * of their peers.
+ */
 function clusterFlags(given: SettingValues): Flag[] {
   const self = given.text("raft.selfId");
   const peers = given.pairs("raft.peers");
@@ -35,7 +43,10 @@ function clusterFlags(given: SettingValues): Flag[] {
   return [...own, ["bootstrap", "false"], ["join", others.join(",")]];
 }
 
-/** codeQ sends OTLP over gRPC, Corvo over HTTP. Collectors have a standard port for each. */
+/**
+ * Returns the trace collector's URL. codeQ sends OTLP over gRPC and Corvo over HTTP, so the standard port 4317 becomes
+ * 4318.
+ */
 function collectorOf(given: SettingValues, notices: string[]): string {
   const named = given.text("tracingOtlpEndpoint") || given.variable("OTEL_EXPORTER_OTLP_ENDPOINT") || "localhost:4317";
   const address = named.replace(/^\w+:\/\//, "").replace(/\/.*$/, "");

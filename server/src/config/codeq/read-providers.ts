@@ -1,10 +1,12 @@
+// Reads the codeQ settings that say how the tokens of producers and workers are verified.
+
 import type { CodeqSettings, ProviderSettings } from "./settings.js";
 
 export type Providers = Pick<CodeqSettings, "producer" | "worker">;
 
 /**
- * Where tokens come from: `producerAuthProvider` with its configuration, or the URLs of the identity service; the same for
- * workers. A configuration can be an object or JSON text.
+ * Returns the token providers for producers and for workers. Each comes from a setting such as `producerAuthProvider`
+ * and its configuration, or else from the JWKS settings. A configuration can be an object or JSON text.
  */
 export function readProviders(value: (name: string) => unknown, clockSkewMs: number, notices: string[]): Providers {
   const text = (name: string): string => String(value(name) ?? "").trim();
@@ -37,10 +39,10 @@ export function readProviders(value: (name: string) => unknown, clockSkewMs: num
 }
 
 const timeoutMsDefault = 5000;
-/** After a mistake in the settings, every token is rejected. */
+/** This provider rejects every token. It takes the place of one whose settings are invalid. */
 const rejectsAll: ProviderSettings = { type: "multi", providers: [] };
 
-/** Undefined: it is not valid. */
+/** Parses one provider's configuration, and returns undefined if it is invalid. */
 function readProvider(type: string, config: unknown, clockSkewMs: number): ProviderSettings | undefined {
   const given = Object(config) as Record<string, unknown>;
   const text = (name: string): string => String(given[name] ?? "").trim();
@@ -76,7 +78,7 @@ function readProvider(type: string, config: unknown, clockSkewMs: number): Provi
   }
 }
 
-/** A configuration as codeQ's environment has it: JSON text. Other text stays text. */
+/** Parses a configuration that an environment variable gives as JSON. Text that is not JSON is returned unchanged. */
 function objectOf(value: unknown): unknown {
   if (typeof value !== "string") return value;
   try {

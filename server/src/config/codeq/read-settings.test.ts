@@ -1,3 +1,5 @@
+// Tests how codeQ's configuration file and environment variables become Corvo's settings.
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

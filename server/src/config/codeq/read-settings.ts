@@ -1,3 +1,6 @@
+// Reads codeQ's configuration file and environment variables, so that an existing codeQ deployment can start Corvo with
+// the settings that it already has.
+
 import { existsSync, readFileSync } from "node:fs";
 import { parseYaml } from "../../util/yaml.js";
 import { flagsOf, tracingVariables } from "./read-flags.js";
@@ -13,7 +16,7 @@ import {
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** codeQ's settings that have a meaning here, with their environment variables. */
+/** Lists the codeQ settings that Corvo supports, with their environment variables. */
 const names: Readonly<Record<string, readonly string[]>> = {
   port: ["PORT"],
   env: ["ENV"],
@@ -61,7 +64,7 @@ const names: Readonly<Record<string, readonly string[]>> = {
   rateLimit: [],
 };
 
-/** The same for those without a meaning, with the reason. */
+/** Lists the codeQ settings that Corvo ignores, each with its environment variable and the reason. */
 const ignored: Readonly<Record<string, readonly [variable: string, why: string]>> = {
   redisAddr: ["REDIS_ADDR", "Corvo has its own storage"],
   redisPassword: ["REDIS_PASSWORD", "Corvo has its own storage"],
@@ -82,7 +85,7 @@ const ignored: Readonly<Record<string, readonly [variable: string, why: string]>
   requeueInspectLimit: ["REQUEUE_INSPECT_LIMIT", "delayed tasks become ready as soon as they are due"],
 };
 
-/** Many programs have these variables. They count only beside one that is codeQ's alone. */
+/** Many applications use these variables, so they count only if a variable that is specific to codeQ is set too. */
 const common = new Set(["PORT", "ENV", "LOG_LEVEL", "LOG_FORMAT", "TIMEZONE", ...variablesOf("tracing")]);
 
 function variablesOf(prefix: string): string[] {
@@ -91,14 +94,14 @@ function variablesOf(prefix: string): string[] {
 
 export interface CodeqFound {
   settings: CodeqSettings;
-  /** Values for flags of the server, by name. */
+  /** The values that codeQ's settings give to the server's flags, by flag name. */
   flags: ReadonlyMap<string, string>;
   notices: string[];
 }
 
 /**
- * Reads codeQ's file (`CODEQ_CONFIG_PATH`) and environment variables, which win. Values that cannot be read count as
- * absent, as in codeQ. Throws if the file is not YAML.
+ * Reads the file at `CODEQ_CONFIG_PATH` and codeQ's environment variables, which take precedence. As in codeQ, a value
+ * that cannot be parsed counts as missing. Throws if the file is not valid YAML.
  */
 export function readCodeqSettings(env: Environment): CodeqFound {
   const variables = Object.values(names).flat();
@@ -159,7 +162,7 @@ function rateLimits(value: unknown): CodeqSettings["rateLimit"] {
 
 const closed: StreamAddress = { host: "", port: 0, required: false };
 
-/** `host:port` or `:port`. `off` closes the stream. It is undefined if not given. */
+/** Parses a stream's address, which is `host:port`, `:port` or `off`. Returns undefined for any other text. */
 function address(text: string): StreamAddress | undefined {
   if (text === "off") return closed;
   const match = /^(.*):(\d{1,5})$/.exec(text);
@@ -169,8 +172,8 @@ function address(text: string): StreamAddress | undefined {
 }
 
 /**
- * Gives the streams the ports that clients of codeQ expect, if no others were set. A server without any setting of codeQ
- * opens no such ports, and neither does one that is on a random port, as in tests.
+ * Gives the gRPC streams the ports that codeQ clients expect, unless others were set. These default ports stay closed
+ * on a server that has no codeQ settings or listens on a random port.
  */
 export function withStreams(settings: CodeqSettings, { host, port }: { host: string; port: number }): CodeqSettings {
   if (settings === codeqDefaults) return settings;

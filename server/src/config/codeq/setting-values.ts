@@ -1,9 +1,11 @@
-/** Values by codeQ's names, such as `port` or `raft.selfId`. The environment wins over the file. */
+// Looks up the raw values of codeQ's settings in the environment and in the configuration file.
+
+/** Reads settings by codeQ's names, such as `port` or `raft.selfId`. The environment takes precedence over the file. */
 export class SettingValues {
   constructor(
     private readonly file: Readonly<Record<string, unknown>>,
     private readonly env: Readonly<Record<string, string | undefined>>,
-    /** The environment variables of each name. */
+    /** Maps the name of each setting to its environment variables. */
     private readonly variables: Readonly<Record<string, readonly string[]>>,
   ) {}
 
@@ -16,7 +18,7 @@ export class SettingValues {
     return variable === undefined ? this.inFile(name) : this.env[variable];
   }
 
-  /** The value of a variable that has no name in the file. */
+  /** Reads an environment variable that has no equivalent in the file. */
   variable(name: string): string {
     return this.env[name]?.trim() ?? "";
   }
@@ -35,7 +37,7 @@ export class SettingValues {
     return Number.isInteger(value) && value > 0 ? value : otherwise;
   }
 
-  /** A map of the file, or `key=value,key=value`. */
+  /** Reads a setting that is a mapping in the file, or a text such as `key=value,key=value`. */
   pairs(name: string): Map<string, string> {
     const value = this.value(name);
     const pairs =

@@ -1,4 +1,6 @@
-/** Where the tokens of producers or workers come from. */
+// Declares the settings of the codeQ-compatible API, and their defaults.
+
+/** Says how the tokens of producers or workers are verified. */
 export type ProviderSettings =
   | { type: "jwks"; jwksUrl: string; issuer: string; audience: string; clockSkewMs: number; timeoutMs: number }
   | {
@@ -13,57 +15,60 @@ export type ProviderSettings =
 
 export type BackoffPolicy = "fixed" | "linear" | "exponential" | "exp_equal_jitter" | "exp_full_jitter";
 
-/** A token bucket. 0 of either: no limit. */
+/** A rate limit in the form of a token bucket. There is no limit if either value is 0. */
 export interface BucketSettings {
   requestsPerMinute: number;
   burstSize: number;
 }
 
-/** An address for one of the streams. */
+/** The address on which the gRPC stream for workers or for producers listens. */
 export interface StreamAddress {
   host: string;
   port: number;
-  /** True: the settings name it, so the server does not start without it. */
+  /** Whether the address was set explicitly. The server then fails to start if it cannot listen there. */
   required: boolean;
 }
 
-/** Settings of the API for clients of codeQ. The names are codeQ's. */
+/** The settings of the codeQ-compatible API, under codeQ's own names. */
 export interface CodeqSettings {
-  /** Undefined: the credentials of Corvo. */
+  /** The token provider for producers. If it is undefined, they authenticate with Corvo's own credentials. */
   producer: ProviderSettings | undefined;
   worker: ProviderSettings | undefined;
   allowProducerAsWorker: boolean;
-  /** True: the header `X-Role: ADMIN` makes a producer an administrator. */
+  /** Whether the header `X-Role: ADMIN` makes a producer an administrator. */
   isDevelopment: boolean;
-  /** `claims`: without a tenant in the token, the default tenant. `strict`: the subject instead. `off`: always the default tenant. */
+  /**
+   * Decides the tenant of a token that names none: `claims` uses the default tenant, and `strict` uses the token's
+   * subject. With `off`, every token gets the default tenant.
+   */
   tenancy: "claims" | "strict" | "off";
   allowedClockSkewMs: number;
   defaultLeaseSeconds: number;
   maxAttemptsDefault: number;
-  /** `codeq`: a NACK or an expired lease counts as an attempt, in addition to its delivery. */
+  /** With `codeq`, a NACK or an expired lease counts as an attempt, in addition to the delivery itself. */
   attemptCounting: "deliveries" | "codeq";
   backoffPolicy: BackoffPolicy;
   backoffBaseSeconds: number;
   backoffMaxSeconds: number;
-  /** Signs callbacks and notifications. Empty: they are not signed. */
+  /** The secret that signs callbacks and notifications. If it is empty, they have no codeQ signature. */
   webhookHmacSecret: string;
   resultWebhookMaxAttempts: number;
   resultWebhookBaseBackoffSeconds: number;
   resultWebhookMaxBackoffSeconds: number;
   subscriptionMinIntervalSeconds: number;
-  /** Empty: `artifacts` in the data directory. */
+  /** The folder for artifacts. If it is empty, they are stored in `artifacts` in the data directory. */
   localArtifactsDir: string;
   rateLimit: Readonly<Record<"producer" | "worker" | "webhook" | "admin", BucketSettings>>;
-  /** Undefined: closed. */
+  /** The address of the workers' stream. Each stream stays closed if its address is undefined. */
   workerStream: StreamAddress | undefined;
   producerStream: StreamAddress | undefined;
-  /** Its settings for traces as OpenTelemetry's environment variables. */
+  /** codeQ's tracing settings, translated into OpenTelemetry's environment variables. */
   tracingVariables: Readonly<Record<string, string>>;
 }
 
 const unlimited: BucketSettings = { requestsPerMinute: 0, burstSize: 0 };
 
-/** codeQ's defaults, without tokens and streams. */
+/** These are codeQ's defaults, except that there are no token providers and the streams are closed. */
 export const codeqDefaults: CodeqSettings = {
   producer: undefined,
   worker: undefined,

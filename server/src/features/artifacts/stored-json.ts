@@ -1,8 +1,10 @@
+// Reads single fields from the JSON that is stored with a job, without parsing the whole document.
+
 import { type ByteRange, eachJsonField, eachJsonItem, isNamed, textOf } from "@corvo/protocol";
 
 /**
- * A value in the tags or the checkpoint of a job. Callers of Corvo can write any JSON there, so only strings are parsed: an
- * object could pass for another type, and `JSON.parse` takes 75 ms for 256 KB of nested objects.
+ * A value in a job's tags or checkpoint. Clients can write any JSON there, so only strings are ever parsed. An object
+ * could be mistaken for another type, and `JSON.parse` takes 75 ms for 256 KB of nested objects.
  */
 export class StoredJson {
   constructor(
@@ -10,13 +12,13 @@ export class StoredJson {
     private readonly range: ByteRange = { start: 0, end: buf.length },
   ) {}
 
-  /** Undefined: the value is no string. */
+  /** Returns the value if it is a string, and otherwise undefined. */
   get text(): string | undefined {
     const { start, end } = this.range;
     return this.buf[start] === 0x22 ? (JSON.parse(textOf(this.buf, start, end)) as string) : undefined;
   }
 
-  /** In the order of the names. Undefined: the value has no such member. */
+  /** Returns the fields with these names in the same order, with undefined for each one that is missing. */
   fields(...names: string[]): (StoredJson | undefined)[] {
     const { buf, range } = this;
     const found: StoredJson[] = [];
@@ -27,7 +29,7 @@ export class StoredJson {
     return found;
   }
 
-  /** The first items, if the value is an array. */
+  /** Returns up to `max` items if the value is an array. */
   items(max: number): StoredJson[] {
     const found: StoredJson[] = [];
     eachJsonItem(this.buf, this.range.start, this.range.end, (start, end) => {

@@ -4,14 +4,17 @@ import { type JobRecord, JobState } from "@corvo/engine";
 import { checkJson, limits } from "@corvo/protocol";
 import { StoredJson } from "./stored-json.js";
 
-/** What a worker of codeQ reported beyond the result of a job: `codeq` in its checkpoint. */
+/** What a codeQ worker has reported in addition to a job's result. It is stored in the checkpoint's field `codeq`. */
 export interface Outcome {
-  /** A retry keeps the checkpoint, so it counts only while the job is cancelled. */
+  /**
+   * Marks a task that its worker has failed. A retry keeps the checkpoint, so this counts only while the job is
+   * cancelled.
+   */
   status?: "FAILED";
-  /** JSON text. Only for failed tasks; a completed job has a result of its own. */
+  /** The result of a failed task, as JSON text. A completed job stores its result in the usual place. */
   result?: string;
   error?: string;
-  /** Only for failed and imported tasks; an ack has artifacts of its own. */
+  /** The artifacts of a failed or imported task. Those of a completed job are stored by its acknowledgement. */
   artifacts?: StoredArtifact[];
 }
 
@@ -22,7 +25,10 @@ export interface StoredArtifact {
 
 const artifactsMark = Buffer.from('"artifacts"');
 
-/** A result is inserted as it is into responses and signed callbacks. */
+/**
+ * Reports whether a text is valid JSON. A result must be, because it is inserted unchanged into responses and signed
+ * callbacks.
+ */
 function isJson(text: string): boolean {
   const bytes = Buffer.from(text);
   return checkJson(bytes, 0, bytes.length) === undefined;
@@ -33,7 +39,7 @@ function artifactIn(item: StoredJson): StoredArtifact[] {
   return name !== undefined && url !== undefined ? [{ name, url }] : [];
 }
 
-/** What has another form is left out. */
+/** Returns the outcome in a job's checkpoint, without any fields that have an unexpected type. */
 export function outcomeOf({ state, checkpoint }: Pick<JobRecord, "state" | "checkpoint">): Outcome {
   const [codeq] = new StoredJson(checkpoint).fields("codeq");
   if (codeq === undefined) return {};
@@ -48,7 +54,7 @@ export function outcomeOf({ state, checkpoint }: Pick<JobRecord, "state" | "chec
   };
 }
 
-/** The artifacts of an ended job. */
+/** Returns a finished job's artifacts, from its acknowledgement or else from its checkpoint. */
 export function artifactsOf(job: Pick<JobRecord, "state" | "checkpoint" | "artifacts">): StoredArtifact[] {
   const { state, checkpoint, artifacts } = job;
   if (artifacts !== undefined) return artifacts;

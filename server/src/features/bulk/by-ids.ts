@@ -1,3 +1,6 @@
+// Turns the job IDs of a bulk request into a list of jobs, oldest first. A request can have hundreds of thousands of
+// IDs, so the work is done in steps that let other requests run.
+
 import type { BulkTaskRecord, Reads } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { bulkBlockJobs, parseJobId } from "@corvo/protocol";
@@ -6,7 +9,7 @@ import { type Call, Turn } from "@corvo/transport";
 import { whileWanted } from "../../rpc/long-requests.js";
 import { sortSteps } from "./sort-steps.js";
 
-/** Number of IDs that are read in one step. */
+/** Other work can run after this many IDs have been parsed. */
 const stepIds = 1_000;
 
 /** The jobs of a bulk action, oldest first. */
@@ -15,17 +18,17 @@ export interface Chosen {
   filter?: string;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
-  /** Number of IDs without a job. They are reported as not found. */
+  /** The number of IDs that belong to no job. They are reported as not found. */
   unknown: number;
   /** The jobs that the filter could not test, because their payloads are damaged. */
   damagedJobIds?: string[];
-  /** Their states in a preview. Undefined: jobs that have changed are not skipped. */
+  /** The state that each job had in the preview. If this is set, jobs that have changed since then are skipped. */
   states?: Uint8Array;
-  /** When that preview was made. */
+  /** The fencing token and the log index at the time of the preview. */
   since?: BulkTaskRecord["since"];
 }
 
-/** Sequence and creation time in an ID. A job has this ID only if its creation time is the same. */
+/** The sequence number and the creation time that an ID encodes. A job has this ID only if both match. */
 interface Named {
   seq: number;
   seq40: number;
@@ -35,8 +38,7 @@ interface Named {
 const archived = new ArchivedJobReader();
 
 /**
- * The jobs with these IDs, of which there can be hundreds of thousands. Those that `reads` cannot see count as unknown.
- * Rejects if the caller disconnects.
+ * Returns the jobs with these IDs. Those that `reads` cannot see count as unknown. Rejects if the caller disconnects.
  */
 export async function chosenByIds(
   call: Call,
@@ -53,7 +55,7 @@ export async function chosenByIds(
   };
 }
 
-/** Number of different IDs, and those that can belong to a job, oldest first. */
+/** Parses the IDs. Returns the number of distinct IDs, and those that could belong to a job, oldest first. */
 function* readIds(reads: Reads, ids: readonly string[]): Generator<void, { asked: number; named: readonly Named[] }> {
   const asked = new Set<string>();
   const named: Named[] = [];
@@ -63,14 +65,14 @@ function* readIds(reads: Reads, ids: readonly string[]): Generator<void, { asked
     if (asked.size % stepIds === 0) yield;
     const id = parseJobId(text);
     const seq = id === undefined ? 0 : reads.seqOf(id);
-    if (id !== undefined && seq >= 1) named.push({ seq, ...id }); // lower numbers were never used by a job
+    if (id !== undefined && seq >= 1) named.push({ seq, ...id }); // No job has a lower number.
   }
   return { asked: asked.size, named: yield* sortSteps(named, (a, b) => a.seq - b.seq) };
 }
 
 /**
- * Creation times are ascending with the sequence. Otherwise at least one ID does not belong to a job, and only the jobs
- * show which one.
+ * Reports whether the creation times rise with the sequence numbers, as they do for real jobs. If not, at least one ID
+ * is invalid, and only reading the jobs shows which.
  */
 function inOrder(named: readonly Named[]): boolean {
   return named.every(
@@ -78,7 +80,7 @@ function inOrder(named: readonly Named[]): boolean {
   );
 }
 
-/** Removes IDs whose time is not that of their job. */
+/** Keeps only the IDs of jobs that exist and have the creation time that the ID encodes. */
 async function ofJobs(reads: Reads, archive: FinishedJobs, named: readonly Named[]): Promise<Named[]> {
   const found: Named[] = [];
   const turn = new Turn();

@@ -1,3 +1,6 @@
+// Validates a bulk request and selects its jobs, which are given as IDs, as the token of a preview, or as a search
+// filter.
+
 import { JobState } from "@corvo/engine";
 import type { BulkRequest } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import type { SearchFilter } from "@corvo/gen/corvo/v1/search_pb.js";
@@ -20,9 +23,9 @@ import { describeFilter } from "./describe.js";
 import type { Previews } from "./previews.js";
 import type { BulkRunner } from "./runner.js";
 
-/** Jobs of one operation. */
+/** The maximum number of jobs in one bulk action. */
 const bulkJobsMax = 2_000_000;
-/** The time limit for a filter over all jobs. A filter that needs a scan has it for each part. */
+/** The time limit for running a filter. If the filter needs a scan, the limit applies to each part of the scan. */
 const selectMsMax = 30_000;
 
 export interface BulkContext extends SearchDeps {
@@ -30,13 +33,16 @@ export interface BulkContext extends SearchDeps {
   runner: Pick<BulkRunner, "wake">;
 }
 
-/** The same for callers who can see the same jobs. */
+/** Returns a key that is equal for callers who can see the same jobs. */
 export function whoSeesThis(call: Call): string {
   const who = principalOf(call);
   return who === undefined || who.seesAll ? "" : JSON.stringify([who.namespace, who.identity.queueScope]);
 }
 
-/** Selects the jobs of a bulk action. A decision applies only to the holds that they had at the preview, or else now. */
+/**
+ * Selects the jobs of a bulk action. An approval or a rejection applies only to the holds that the jobs had in the
+ * preview, or that they have now if there was none.
+ */
 export async function choose(deps: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
   if (request.action !== "approve" && request.action !== "reject") return chooseJobs(deps, call, request);
   const { lastFence: fence, appliedIndex: index } = deps.replica.engine;
@@ -74,7 +80,8 @@ async function chooseJobs(deps: BulkContext, call: Call, request: BulkRequest): 
 }
 
 export async function select(deps: BulkContext, call: Call, given: SearchFilter, minIndex = 0) {
-  // A search takes other words for `normal`. Here, a typing error would change the wrong jobs.
+  // A search treats an unknown priority as `normal`. A bulk action rejects it, because a typo would change the wrong
+  // jobs.
   if (!/^(critical|high|normal|[2-9])?$/.test(given.priority))
     throw rejected(
       "INVALID_VALUE",
@@ -111,7 +118,7 @@ export function checkAction(action: string, queue: string, priority: string): vo
     throw required("priority is required for change_priority action", "priority", "BULK_ERROR");
 }
 
-/** Validates the filter even if it is not used because IDs are given. */
+/** Validates a filter's `payload_jq`. This is done even if the request has IDs and so does not use the filter. */
 export function checkCondition(payloadJq: string): void {
   try {
     if (payloadJq !== "") jqCondition(payloadJq);

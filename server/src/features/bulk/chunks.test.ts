@@ -1,3 +1,5 @@
+// Tests how a bulk action reads the archive records of its jobs and divides them into commands.
+
 import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkCommandReader, encodeBulkChunkDone } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";

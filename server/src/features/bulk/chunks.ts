@@ -1,3 +1,7 @@
+// Applies a bulk action to one block of jobs, by logging commands of a bounded size. The engine cannot read the
+// archive, so these commands carry the records of finished jobs. If a job changes while its record is being read, the
+// engine reports that, and the job is sent again.
+
 import type { BulkTaskRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkDoneReader, encodeBulkChunkCommand } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
@@ -9,42 +13,43 @@ import type { Caller } from "../../rpc/context.js";
 import type { Log } from "../../util/log.js";
 import { toRpcError } from "../../util/messages.js";
 
-/** Size of one command, which contains the records of finished jobs. */
+/** The maximum size of one command, including the records of finished jobs. */
 const chunkBytesMax = 2 * 1024 * 1024;
-/** Size of the records that are read before they are sent. */
+/** Reading from the archive stops at this size, until the records have been sent. */
 const readBytesMax = 1024 * 1024;
-/** What a dependency of a record adds at most, with the name of its queue. */
+/** The most that one dependency adds to a command, including the name of its queue. */
 const dependencyBytes = 320;
 /**
- * Maximum number of tries in which no job gets an outcome, because each changes while its record is read. The engine also
- * returns jobs that were too much for one command, but never all.
+ * The action gives up after this many rounds in which no job got an outcome, because each changed while its record was
+ * being read. A command with too much work always handles at least one job, so it does not count.
  */
 const triesMax = 8;
 
-/** Results of the engine for a job. */
+/** The outcomes that the engine reports for a job. `again` means that the job must be sent again. */
 export const Outcome = { waiting: 0, done: 1, notFound: 2, wrongState: 3, refused: 4, again: 5 } as const;
 
 export type ChunkLog = Pick<Replica, "engine" | "call">;
 
+/** Describes an action and the jobs to apply it to. `seqs`, `times` and `states` have one item for each job. */
 export interface BulkWork {
   verb: Verb;
   /** The target queue, the new priority, or whether a cancellation is forced. */
   more: string | boolean;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
-  /** Positions of the remaining jobs. */
+  /** The positions in `seqs` of the jobs that have no outcome yet. */
   places: number[];
-  /** 0: no task. */
+  /** The serial of the background task, or 0 if the action runs within its request. */
   task: number;
   block: number;
-  /** Expected states, and since when jobs may not have changed. Undefined: not checked. */
+  /** The state that each job must still have. If this is undefined, jobs that have changed are not skipped. */
   states?: Uint8Array;
   since?: BulkTaskRecord["since"];
   note: string;
   log: Pick<Log, "warn">;
   /** Receives the IDs of the jobs that are skipped because of a damaged record. */
   damagedJobIds?: string[];
-  /** For whom it runs. The engine runs a task for the caller who started it. */
+  /** The caller on whose behalf the commands run. For a task, the engine uses the caller who started it instead. */
   caller: Caller & { client?: string };
   /**
    * Makes work without a task safe to repeat. Its commands get this ID and a consecutive number, so a retry first receives
@@ -54,8 +59,8 @@ export interface BulkWork {
 }
 
 /**
- * Executes an action on some jobs. Returns the results by position. Throws if the whole command is refused. `prepared`:
- * result of `itemsOf`, possibly from before other changes; outdated records are read again.
+ * Applies an action to the jobs, and returns their outcomes by position. Throws if a whole command is rejected.
+ * `prepared` is an earlier result of `itemsOf`, whose records are read again if they turn out to be outdated.
  */
 export async function runChunk(
   replica: ChunkLog,
@@ -103,7 +108,10 @@ export interface Item {
   isDamaged?: boolean;
 }
 
-/** The request for each job. For finished jobs, with their archive records: if these are large, only some jobs get one. */
+/**
+ * Builds the request for each job, with the archive record if the job has finished. If the records are large, some
+ * finished jobs are left for a later call.
+ */
 export async function itemsOf(
   replica: ChunkLog,
   archive: FinishedJobs,
@@ -147,10 +155,12 @@ export async function itemsOf(
   });
 }
 
-/** Jobs that run again may have dependencies in the archive. */
+/**
+ * The records of finished jobs by sequence number. A job that will run again also lists the dependencies to look up.
+ */
 type Records = Map<number, FinishedJob & { dependencies: readonly number[] }>;
 
-/** Reads records until they have `readBytesMax`. `isAll`: the other jobs have none. */
+/** Reads records until they reach `readBytesMax`. If `isAll` is true, the remaining jobs have no record. */
 async function someRecords(
   { engine }: ChunkLog,
   archive: FinishedJobs,
@@ -174,7 +184,10 @@ async function someRecords(
   return { records, isAll: size < readBytesMax };
 }
 
-/** Logs one command, and returns outcomes by position. If an earlier try has used its number, they can be those of other items. */
+/**
+ * Logs one command, and returns the outcomes by position. If an earlier attempt of the request has used this number,
+ * the engine returns that attempt's outcomes, which can be for other jobs.
+ */
 async function send(
   replica: ChunkLog,
   work: BulkWork,

@@ -1,3 +1,5 @@
+// Tests who can use the preview of a bulk action, and which previews are evicted when there are too many.
+
 import { expect, test } from "vitest";
 import { type Previewed, Previews } from "./previews.js";
 

@@ -1,15 +1,17 @@
+// Remembers the jobs that the preview of a bulk action has found, so that the action can later apply to exactly those.
+
 import { randomBytes } from "node:crypto";
 import type { Selection } from "@corvo/view";
 
 /** How long a preview is kept. */
 export const previewMs = 15 * 60_000;
-/** Maximum number of jobs in all previews together, 16 bytes each. */
+/** The maximum number of jobs in all previews together. Each job takes about 16 bytes. */
 const jobsMax = 4_000_000;
 const previewsMax = 100;
 
 /** The jobs that a preview has found. */
 export interface Previewed extends Selection {
-  /** The newest fence before the search. */
+  /** The newest fencing token at the time of the search. */
   lastFence: number;
   /** The filter, as the audit log shows it. */
   filter?: string;
@@ -18,17 +20,19 @@ export interface Previewed extends Selection {
 interface Preview {
   selection: Previewed;
   untilMs: number;
-  /** Callers with the same owner see the same jobs and may use it. */
+  /** Identifies the callers who may use the preview, because they can see the same jobs. */
   owner: string;
 }
 
-/** Results of previews until they are used. In the memory of this node, so a restart removes them. */
+/**
+ * Stores previews by their tokens until they expire. They are only in this node's memory, so a restart removes them.
+ */
 export class Previews {
   private readonly held = new Map<string, Preview>();
 
   /**
-   * Above the limit, removes the oldest preview of the owner with the most, so that one owner cannot displace the
-   * previews of others.
+   * Stores a preview and returns its token. If a limit is exceeded, the owner who uses the most loses their oldest
+   * preview, so that one owner cannot displace the others.
    */
   keep(selection: Previewed, owner: string, nowMs: number): string {
     for (const [token, one] of this.held) if (one.untilMs <= nowMs) this.held.delete(token);
@@ -55,7 +59,7 @@ export class Previews {
     }
   }
 
-  /** Undefined: the preview does not exist, has expired, or belongs to another owner. */
+  /** Returns a preview, or undefined if it does not exist, has expired, or belongs to another owner. */
   find(token: string, owner: string, nowMs: number): Previewed | undefined {
     const one = this.held.get(token);
     return one === undefined || one.untilMs <= nowMs || one.owner !== owner ? undefined : one.selection;

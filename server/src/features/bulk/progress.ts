@@ -1,3 +1,5 @@
+// Reports the progress of a bulk task, which is a bulk action that runs in the background.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Reads } from "@corvo/engine";
 import { BulkState, type BulkTaskRecord, bulkStateNames } from "@corvo/engine";
@@ -12,7 +14,7 @@ export interface Progress {
   task: BulkTaskRecord;
 }
 
-/** Reports a task until it has ended, at most ten times a second. */
+/** Yields a task's progress at most ten times a second, until the task has ended. */
 export async function* progressOf(
   clock: Clock,
   reads: Reads,

@@ -1,3 +1,6 @@
+// Runs bulk tasks in the background. The engine stores each task's jobs in blocks, and the leader logs the commands
+// that work through them. A spread task is paced, so that its jobs are distributed over a given period.
+
 import { BulkState, type BulkTaskRecord } from "@corvo/engine";
 import {
   bulkActions,
@@ -12,12 +15,12 @@ import type { FinishedJobs } from "@corvo/replica";
 import type { Log } from "../../util/log.js";
 import { type BulkWork, type ChunkLog, type Item, itemsOf, runChunk } from "./chunks.js";
 
-/** Delay after a step that failed or changed nothing. */
+/** The delay after a step that has failed or made no progress. */
 const againMs = 500;
-/** Jobs of a spread task start in steps of this duration. */
+/** A spread task waits this long whenever it is ahead of its schedule. */
 const spreadStepMs = 1000;
 
-/** A block that is prepared in advance. */
+/** The next block, whose records are read while the current block is being logged. */
 interface Ahead {
   block: number;
   items: Promise<Item[]>;
@@ -41,7 +44,7 @@ export class BulkRunner {
     private readonly log: Log,
   ) {}
 
-  /** There may be new tasks. */
+  /** Starts the tasks that are not running yet. Call it whenever there may be new ones. */
   wake(): void {
     if (this.stopped) return;
     for (const task of this.replica.engine.bulkTasks()) {
@@ -117,7 +120,7 @@ export class BulkRunner {
     }
     const items = itemsOf(this.replica, this.archive, this.workOf(task, block + 1));
     items.catch(() => {
-      // the next step reports it
+      // The next step awaits these items and reports the error.
     });
     await done;
     failpoint("bulk-block-after");
@@ -150,7 +153,7 @@ export class BulkRunner {
   }
 }
 
-/** How many further jobs of a task may be processed now. */
+/** Returns how many more of a task's jobs may be processed now. */
 function roomOf({ spreadMs, createdMs, total, processed }: BulkTaskRecord, nowMs: number): number {
   if (spreadMs === 0) return total;
   const share = Math.min(1, (nowMs - createdMs + spreadStepMs) / spreadMs);

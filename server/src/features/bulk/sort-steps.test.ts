@@ -1,3 +1,5 @@
+// Tests that `sortSteps` is a stable sort for lists of any length.
+
 import { expect, test } from "vitest";
 import { sortSteps } from "./sort-steps.js";
 

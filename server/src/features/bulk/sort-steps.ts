@@ -1,7 +1,12 @@
-/** Number of items between two steps. */
+// Sorts a long list without blocking the event loop. The sort is a generator, and other work can run whenever it
+// yields.
+
+/** The sort yields after this many items. */
 const stepItems = 5_000;
 
-/** Sorts a long list in steps: short runs first, then two at a time are merged. Returns a new list. */
+/**
+ * Returns a sorted copy of the list. It is a stable merge sort, which sorts short runs and then merges them in pairs.
+ */
 export function* sortSteps<T>(items: readonly T[], compare: (a: T, b: T) => number): Generator<void, T[]> {
   let runs: T[][] = [];
   for (let from = 0; from < items.length; from += stepItems) {

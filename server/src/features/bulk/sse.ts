@@ -1,3 +1,5 @@
+// Serves `GET /api/v1/bulk/{id}/progress`, which streams a bulk task's progress as server-sent events.
+
 import type { ServerResponse } from "node:http";
 import { bulkStateNames } from "@corvo/engine";
 import { repeat } from "@corvo/protocol";
@@ -9,7 +11,7 @@ import { type Progress, progressOf } from "./progress.js";
 
 const keepaliveMs = 15_000;
 
-/** The task in `/api/v1/bulk/{id}/progress`. Undefined: another path. */
+/** Returns the task ID in a path of the form `/api/v1/bulk/{id}/progress`, or undefined for any other path. */
 export function progressTask(path: string): string | undefined {
   return /^\/api\/v1\/bulk\/([0-9a-z_]{1,64})\/progress$/.exec(path)?.[1];
 }

@@ -1,3 +1,6 @@
+// Advances the virtual clock of `corvo dev --virtual-clock`. The clock stops at every timer on its way, so jobs run in
+// the same order as they would in real time.
+
 import { jobStateNames } from "@corvo/engine";
 import { parseJobId, sleep, Verb } from "@corvo/protocol";
 import { internalCommand, type VirtualClock } from "@corvo/replica";
@@ -11,13 +14,16 @@ type AdvanceClockDeps = Pick<RpcDeps, "replica" | "options" | "clock" | "nowMs">
 type Clocked = Pick<AdvanceClockDeps, "replica" | "clock" | "nowMs">;
 
 const settleMsMax = 5000;
-/** A worker that has just finished a job or started may not have asked for the next one yet. */
+/**
+ * How long to wait for a worker's next fetch. A worker that has just started or finished a job may not have sent it
+ * yet.
+ */
 const pollMs = 100;
 const namedMax = 10;
 
 /**
- * Moves a virtual clock by `ms`, from deadline to deadline. `settle`: waits for workers before each step. A node has one
- * clock, so this moves the time of the caller's shard and of every other shard that the node leads.
+ * Moves a virtual clock forward by `ms`, from one timer to the next. With `settle`, it waits until the workers are idle
+ * before each move. A node has one clock, so this affects the caller's shard and every other shard that the node leads.
  */
 export async function advanceClock(
   deps: AdvanceClockDeps,
@@ -58,7 +64,10 @@ async function settled(deps: Clocked): Promise<void> {
   }
 }
 
-/** `mayPoll`: workers may be about to ask for jobs. */
+/**
+ * Reports whether workers are running jobs or are about to get some. With `mayPoll`, queues without a waiting fetch
+ * count too.
+ */
 function isBusy(deps: Clocked, mayPoll: boolean): boolean {
   const { engine, waiters, pending } = deps.replica;
   if (engine.leasing || pending > 0) return true;

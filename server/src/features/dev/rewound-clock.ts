@@ -6,13 +6,13 @@ import { LogClock } from "@corvo/replica";
 interface Alarm {
   atMs: number;
   run(): void;
-  /** Set once the alarm has been handed over to the real clock. */
+  /** Cancels the alarm once it has been handed over to the real clock. */
   cancel?(): void;
 }
 
 /** A log clock that starts in the past and only moves on request. After `catchUp` it is an ordinary log clock. */
 export class RewoundClock extends LogClock {
-  /** Undefined after `catchUp`. */
+  /** The time that the clock shows while it is in the past. It is undefined after `catchUp`. */
   private pastMs: number | undefined;
   private readonly alarms = new Set<Alarm>();
 

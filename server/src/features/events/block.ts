@@ -1,16 +1,18 @@
+// Encodes a run of consecutive events once, and gives each subscriber the part that matches its filter.
+
 import type { EventLog } from "@corvo/engine";
 import { chunkHeadBytes, chunkTailBytes, EventEncoder, type EventForm } from "./encode.js";
 import type { EventFilter } from "./filter.js";
 
 /**
- * Maximum number of events in one block, usually 80 KiB. Full blocks start at multiples of it, so that all slow
- * subscribers share them.
+ * The maximum number of events in a block, which usually take 80 KiB. Full blocks start at multiples of this number, so
+ * that all slow subscribers share them.
  */
 export const blockEvents = 512;
 
 interface Encoded {
   bytes: Buffer;
-  /** Start of each event, and the end of the last one. */
+  /** The offset of each event in `bytes`, followed by the end of the last one. */
   starts: Int32Array;
 }
 
@@ -53,7 +55,7 @@ export class EventBlock {
   get lastSeq(): number {
     return this.firstSeq + this.count - 1;
   }
-  /** Size in memory. */
+  /** The number of bytes that the block's encoded events take in memory. */
   get bytes(): number {
     let sum = 0;
     for (const { bytes } of this.forms.values()) sum += bytes.length;
@@ -62,8 +64,8 @@ export class EventBlock {
   }
 
   /**
-   * The events of this block after `seq` that match the filter. Undefined: they are no longer stored and cannot be
-   * encoded.
+   * Returns the encoded events after `seq` that match the filter. Returns undefined if they would have to be encoded
+   * now, but the engine no longer has them.
    */
   select(form: EventForm, filter: EventFilter, seq: number): Buffer | undefined {
     const from = Math.max(0, seq + 1 - this.firstSeq);
@@ -151,7 +153,7 @@ function grouped<K>(count: number, key: (i: number) => K): Map<K, number[]> {
   return groups;
 }
 
-/** The members of several groups, in order. */
+/** Returns the positions in the groups with these keys, in ascending order. */
 function merged<K>(groups: ReadonlyMap<K, number[]>, keys: ReadonlySet<K>): number[] {
   const found: number[] = [];
   let count = 0;
@@ -164,7 +166,7 @@ function merged<K>(groups: ReadonlyMap<K, number[]>, keys: ReadonlySet<K>): numb
   return count > 1 ? found.sort((a, b) => a - b) : found;
 }
 
-/** Events in the form `sse` without HTTP chunks, for HTTP/2. */
+/** Removes the HTTP/1.1 chunk framing from events in the form `sse`, because HTTP/2 has no chunks. */
 export function withoutChunks(bytes: Buffer): Buffer {
   const parts: Buffer[] = [];
   for (let at = 0; at < bytes.length; ) {

@@ -1,11 +1,13 @@
+// Keeps the costs of the whole server out of the events that a single namespace receives.
+
 import { eventTypes } from "@corvo/engine";
 import { decodeUtf8 } from "@corvo/protocol";
 
 const budgetExceeded = eventTypes.indexOf("budget_exceeded");
 
 /**
- * True if a daily limit of the whole server is reached. The limit and the total cost are not visible to single
- * namespaces.
+ * Reports whether an event says that a server-wide daily budget is exhausted. Its data has the limit and the total
+ * cost, which a single namespace must not see.
  */
 export function revealsOthers(type: number | string, data: Uint8Array): boolean {
   if (data.length === 0 || (type !== budgetExceeded && type !== eventTypes[budgetExceeded])) return false;

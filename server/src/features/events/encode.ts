@@ -1,3 +1,6 @@
+// Encodes events for subscribers. It writes bytes directly instead of building messages, because 100,000 jobs per
+// second cause 300,000 events per second.
+
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type EventExtra, type EventLog, type EventQueue, type EventWorker, eventTypes } from "@corvo/engine";
 import { SubscribeEventSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -5,24 +8,24 @@ import { jobIdBytes, putJobId } from "@corvo/protocol";
 import { revealsOthers } from "./budget-data.js";
 
 /**
- * Encodes events byte by byte, because 100,000 jobs per second cause 300,000 of them. Each event is encoded once per
- * form, for all readers.
- *
- * `sse`: a server-sent event in its own HTTP/1.1 chunk, because parsers of v0.3 need it in one read. `rpc`: a
- * SubscribeEvent in the envelope of Connect and gRPC.
+ * The wire format of an event. `sse` is a server-sent event in its own HTTP/1.1 chunk, because Corvo 0.3 clients need
+ * each event in a single read. `rpc` is a `SubscribeEvent` in the envelope of Connect and gRPC.
  */
 export type EventForm = "sse" | "rpc";
 
-/** Number of bytes before and after the text of an event in the form `sse`: length and end of the chunk. */
+/**
+ * In the form `sse`, the chunk's length comes before the event's text and a line break comes after it. These are their
+ * sizes.
+ */
 export const chunkHeadBytes = 8;
 export const chunkTailBytes = 2;
-/** Number of bytes before a message in the form `rpc`. */
+/** The size of the envelope that precedes a message in the form `rpc`. */
 export const envelopeBytes = 5;
 
 export const gapType = "gap";
 
 interface Texts {
-  /** The text as the inside of a JSON string. */
+  /** The text escaped as a JSON string, without the quotes. */
   json: Uint8Array;
   plain: Uint8Array;
 }
@@ -52,7 +55,9 @@ const eventEnd = encoder.encode("}\n\n");
 const quote = 0x22;
 const hex = encoder.encode("0123456789abcdef");
 
-/** Text as the inside of a JSON string. `<`, `>` and `&` are escaped, as everywhere in REST. */
+/**
+ * Escapes a text as a JSON string without the quotes. As everywhere in the REST API, `<`, `>` and `&` are escaped too.
+ */
 function jsonInside(text: string): Uint8Array {
   return encoder.encode(escaped(JSON.stringify(text).slice(1, -1)));
 }
@@ -61,7 +66,10 @@ function escaped(json: string): string {
   return json.replace(/[<>&]/g, (c) => `\\u00${c.charCodeAt(0).toString(16)}`);
 }
 
-/** JSON text on one line: line breaks, which occur only outside strings, become spaces. */
+/**
+ * Puts JSON on one line, and escapes `<`, `>` and `&`. Line breaks only occur outside of strings, so they can become
+ * spaces.
+ */
 export function oneLine(json: Uint8Array): Uint8Array {
   let plain = true;
   for (const b of json) if (b === 0x0a || b === 0x0d || b === 0x3c || b === 0x3e || b === 0x26) plain = false;
@@ -72,7 +80,7 @@ function textsOf(text: string): Texts {
   return { json: jsonInside(text), plain: encoder.encode(text) };
 }
 
-/** Data of an event. Undefined: none, or none that this reader may see. */
+/** Returns an event's data, or undefined if it has none or a restricted subscriber must not see it. */
 function dataOf(type: number, extra: EventExtra | undefined, some: boolean): Uint8Array | undefined {
   if (extra === undefined || extra.data.length === 0 || (some && revealsOthers(type, extra.data))) return undefined;
   return extra.data;
@@ -83,7 +91,7 @@ export class EventEncoder {
   buf = Buffer.allocUnsafe(64 * 1024);
   pos = 0;
   private msCached = -1;
-  /** `at_ns` for `msCached`: its digits and its varint. */
+  /** `digits` and `varint` cache the two encodings of `at_ns` for the time `msCached`. */
   private digits: Uint8Array = new Uint8Array(0);
   private varint: Uint8Array = new Uint8Array(0);
 
@@ -154,7 +162,10 @@ export class EventEncoder {
     this.frame(start);
   }
 
-  /** Six hexadecimal digits with leading zeros, enough for any event. */
+  /**
+   * Completes the HTTP chunk that begins at `start`. Its length has six hexadecimal digits, which is enough for any
+   * event.
+   */
   private frame(start: number): void {
     const bytes = this.pos - start - chunkHeadBytes;
     for (let i = 0; i < 6; i++) this.buf[start + i] = hex[(bytes >>> (20 - 4 * i)) & 15];
@@ -310,7 +321,7 @@ function size(bytes: Uint8Array | undefined): number {
   return bytes === undefined ? 0 : bytes.length;
 }
 
-/** A SubscribeEvent that reports missing events. */
+/** Encodes the `SubscribeEvent` that tells a subscriber about events that it has missed. */
 export function gapMessage(to: number, dataJson: string, nowMs: number): Uint8Array {
   return toBinary(
     SubscribeEventSchema,

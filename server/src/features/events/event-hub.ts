@@ -1,3 +1,6 @@
+// Delivers a shard's events to the subscribers of its event streams. Subscribers must never slow down jobs, so the work
+// for them has a time budget, and a subscriber that falls too far behind skips events.
+
 import { performance as hooks } from "node:perf_hooks";
 import type { EventLog } from "@corvo/engine";
 import { type Clock, ConditionWaits, repeat, systemClock } from "@corvo/protocol";
@@ -6,49 +9,54 @@ import { EventEncoder, type EventForm, gapMessage, gapType } from "./encode.js";
 import type { EventFilter } from "./filter.js";
 import { IdleSubscribers } from "./idle-subscribers.js";
 
-/** Receives the events of a subscriber. */
+/** The connection to which a subscriber's events are written. */
 export interface EventSink {
   readonly form: EventForm;
-  /** False: the subscriber has unread data. `Subscription.resume` must be called when it has caught up. */
+  /**
+   * Returns false while the subscriber has unread data. The sink must call `Subscription.resume` when it has caught up.
+   */
   ready(): boolean;
-  /** Number of written bytes that the operating system has not accepted yet. */
+  /** Returns the number of written bytes that the operating system has not accepted yet. */
   unsent?(): number;
-  /** `bytes` are shared with other subscribers and never change. */
+  /** Sends encoded events. The bytes are shared with other subscribers, and must not be changed. */
   write(bytes: Buffer): void;
   /** Sends a keep-alive. */
   keepalive(): void;
-  /** The server is shutting down. */
+  /** Ends the stream because the server is shutting down. */
   end(): void;
-  /** The subscriber has not read for too long and is disconnected. */
+  /** Disconnects a subscriber that has not read for too long. */
   giveUp(): void;
 }
 
-/** A subscriber of events. */
+/** The handle with which a sink resumes or ends its subscription. */
 export interface Subscription {
-  /** Number of the last event that was sent or excluded by the filter. */
+  /** The sequence number of the last event that was sent or filtered out. */
   readonly after: number;
-  /** The sink is ready again. */
+  /** Tells the hub that the sink is ready for more events. */
   resume(): void;
   close(): void;
 }
 
 export interface HubCounters {
   subscribers: number;
-  /** Number of bytes sent to subscribers. */
+  /** The number of bytes that were sent to subscribers. */
   sentBytes: number;
   /** How often subscribers lost events, and how many events they lost. */
   gaps: number;
   missed: number;
-  /** Number of subscribers that were disconnected because they did not read. */
+  /** The number of subscribers that were disconnected because they did not read. */
   dropped: number;
-  /** Time of the event loop used for subscribers. */
+  /** The time that the event loop has spent on subscribers. */
   busyMs: number;
 }
 
 interface Reader extends Subscription {
-  /** Number of the last event that was sent or excluded by the filter, as far as events were checked. */
+  /**
+   * The sequence number of the last event that was sent or filtered out. It does not advance while the subscriber is
+   * idle.
+   */
   position: number;
-  /** True: it has all events and is among the idle subscribers. */
+  /** Whether the subscriber has all its events, and is in `IdleSubscribers` instead of `readers`. */
   quiet: boolean;
   filter: EventFilter;
   sink: EventSink;
@@ -57,46 +65,46 @@ interface Reader extends Subscription {
   fellBehind: boolean;
 }
 
-/** Maximum duration of work before other events run. */
+/** The hub lets other work run after it has served subscribers for this long. */
 const sliceMs = 1;
 /**
- * A pause of this many times the duration follows, so that all subscribers together use at most an eighth of the event
- * loop,
+ * After serving subscribers, the hub pauses this many times as long, so that it uses at most an eighth of the event
+ * loop.
  */
 const pauseFactor = 7;
-/** and a sixteenth if other work uses most of it. */
+/** If the event loop's utilization is above `busyShare`, this longer pause limits the hub to a sixteenth. */
 const busyPauseFactor = 15;
 const busyShare = 0.7;
 /**
- * Cost of a byte that the operating system accepts later: the initial value until it is measured, which is also the
- * maximum.
+ * The initial estimate of the time that a buffered byte costs when it is written later. Measurements adjust it, up to
+ * `msPerByteMax`.
  */
 const msPerByteFirst = 5e-7;
 const msPerByteMax = 5e-6;
 const keepaliveMs = 15_000;
 /** How long a subscriber may leave its events unread. */
 const stuckMsMax = 60_000;
-/** Maximum size of encoded events that are kept for slightly slower subscribers. */
+/** The maximum size of the encoded blocks that are kept for slower subscribers. */
 const blocksBytesMax = 16 * 1024 * 1024;
 
 /**
- * Sends events to all subscribers. Each event is encoded once, and those of one turn of the event loop are sent
- * together. Slow subscribers are served from the stored events; if these are gone, they get a `gap` that names the
- * missing ones. The total work is limited to an eighth of the event loop, and half of that if other work needs it, for
- * any number of subscribers and events. What exceeds the limit becomes gaps.
+ * Sends events to all subscribers. Each event is encoded once, and the events of one turn of the event loop are sent
+ * together. A slow subscriber is served from the events that the engine keeps. If those are gone, it gets a `gap` event
+ * that says which ones it has missed. However many subscribers and events there are, the hub uses at most an eighth of
+ * the event loop, or a sixteenth while the server is busy.
  */
 export class EventHub {
   readonly counters: HubCounters = { subscribers: 0, sentBytes: 0, gaps: 0, missed: 0, dropped: 0, busyMs: 0 };
   private readonly all = new Set<Reader>();
-  /** Subscribers that may have new events. */
+  /** The subscribers that may have new events. Every other subscriber is idle. */
   private readers: Reader[] = [];
   private readonly quiet: IdleSubscribers<Reader>;
   private next = 0;
-  /** Estimated cost of recent writes that the operating system has not accepted yet. */
+  /** The estimated cost of the recent writes that the operating system has not accepted yet. */
   private owedMs = 0;
   private msPerByte = msPerByteFirst;
   private loop = hooks.eventLoopUtilization();
-  /** Full blocks by number. The newest is the last. */
+  /** The full blocks by their number, in the order in which they were encoded. */
   private readonly whole = new Map<number, EventBlock>();
   private bytesKept = 0;
   private mergeSeq = 0;
@@ -118,7 +126,7 @@ export class EventHub {
     this.quiet = new IdleSubscribers(events);
   }
 
-  /** Called after each applied entry. */
+  /** Call this after each applied log entry. */
   notify(): void {
     this.quiet.inspect(this.wake);
     if (this.readers.length > 0) this.plan();
@@ -140,7 +148,9 @@ export class EventHub {
     return () => void this.entryListeners.delete(run);
   }
 
-  /** `after` undefined: only new events. */
+  /**
+   * Adds a subscriber that gets the events after the sequence number `after`, or only new events if that is undefined.
+   */
   subscribe(filter: EventFilter, after: number | undefined, sink: EventSink): Subscription {
     const nowMs = this.clock.monotonicMs();
     // A position after all events belongs to another data directory, and would wait forever.
@@ -233,7 +243,7 @@ export class EventHub {
       if (this.workClock.monotonicMs() - startMs > sliceMs) break;
     }
     const endMs = this.workClock.monotonicMs();
-    // On a busy machine, other processes used much of that time.
+    // CPU time caps the measurement, because other processes may have used much of the elapsed time.
     const cpu = process.cpuUsage(startCpu);
     const spentMs = Math.min(endMs - startMs, (cpu.user + cpu.system) / 1000);
     this.learn(this.counters.sentBytes - sentBefore, spentMs);
@@ -245,7 +255,7 @@ export class EventHub {
     this.waits.check();
   };
 
-  /** Since the last call. */
+  /** Reports whether the event loop has been busy since the previous call. */
   private loopIsBusy(): boolean {
     const now = hooks.eventLoopUtilization();
     const { utilization } = hooks.eventLoopUtilization(now, this.loop);
@@ -253,13 +263,16 @@ export class EventHub {
     return utilization > busyShare;
   }
 
-  /** Measures the cost of a byte, from runs that sent many. */
+  /** Updates the estimated cost of a byte. Runs that sent little data are too imprecise, and are ignored. */
   private learn(bytes: number, spentMs: number): void {
     if (bytes < 256 * 1024) return;
     this.msPerByte += (Math.min(spentMs / bytes, msPerByteMax) - this.msPerByte) / 16;
   }
 
-  /** Sends the next events to a subscriber. False: there are none, or it does not read. */
+  /**
+   * Sends the next block of events to a subscriber. Returns false if there are none, or if the subscriber is not
+   * reading.
+   */
   private serve(reader: Reader): boolean {
     const { events } = this;
     if (reader.position >= events.lastSeq) return false;
@@ -269,11 +282,11 @@ export class EventHub {
     }
     reader.stuckSinceMs = 0;
     if (reader.position + 1 < events.firstSeq) {
-      // The stored events have moved on. Subscribers that lose events repeatedly continue at a common position, so that
-      // they share encoded blocks.
+      // The subscriber's next events have been dropped. Subscribers that fall behind repeatedly continue at a common
+      // position, so that they share encoded blocks.
       const to = reader.fellBehind ? Math.max(this.mergePoint() - 1, events.firstSeq - 1) : events.firstSeq - 1;
       reader.fellBehind = true;
-      // sends the next events at once; otherwise the subscriber would lose events again before its next turn
+      // The next events follow the gap at once. Otherwise the subscriber would lose events again before its next turn.
       this.gap(reader, to);
     }
     const block = this.blockAt(reader.position + 1, reader.sink.form);
@@ -291,8 +304,8 @@ export class EventHub {
   }
 
   /**
-   * Common position for subscribers that lost events: about the middle of the stored events. It stays the same until it
-   * is almost dropped.
+   * Returns the position at which subscribers continue after repeated gaps. It is three quarters of the way through the
+   * stored events, and stays the same until that event is about to be dropped.
    */
   private mergePoint(): number {
     const { firstSeq, lastSeq } = this.events;

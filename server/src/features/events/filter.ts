@@ -1,3 +1,5 @@
+// Decides which events a subscriber gets, from the filter that it has asked for and the queues that it may see.
+
 import { eventTypes } from "@corvo/engine";
 import { parseJobId } from "@corvo/protocol";
 import { quotedAscii, rejected } from "@corvo/transport";
@@ -11,7 +13,7 @@ export interface EventQuery {
   readonly types: readonly string[];
 }
 
-/** Of each list. An open stream keeps its filter in memory. */
+/** The maximum length of each list in a query, because an open stream keeps its filter in memory. */
 const namesMax = 1000;
 
 /** Throws if a list is too long, or has a queue that the caller must not name. */
@@ -24,7 +26,7 @@ export function checkQuery<Query extends EventQuery>(query: Query, view: EventVi
   return query;
 }
 
-/** The same for lists whose elements can have several names, separated by commas. */
+/** Splits the comma-separated names in a query's lists, and checks the result with `checkQuery`. */
 export function splitQuery({ queues, jobIds, types }: EventQuery, view: EventView | undefined): EventQuery {
   const split = (given: readonly string[]): string[] => given.join(",").split(",", namesMax + 1);
   const names = (parts: readonly string[]): string[] => parts.map((text) => text.trim()).filter((text) => text !== "");
@@ -34,17 +36,17 @@ export function splitQuery({ queues, jobIds, types }: EventQuery, view: EventVie
 
 const knownTypes = new Set<string>([...eventTypes, "gap"]);
 
-/** Returns the header `Corvo-Warning` for a filter with an unknown type or a pattern, which Corvo v0.3 accepted. */
+/**
+ * Returns the `Corvo-Warning` for a filter with an unknown type or a pattern. These are not errors, because Corvo 0.3
+ * accepted them.
+ */
 export function filterWarning({ types, queues }: EventQuery): string | undefined {
   const unknown = types.find((type) => !knownTypes.has(type.trim().toLowerCase()));
   if (unknown !== undefined) return `unknown value ${quotedAscii(unknown)} in "types" matches no event`;
   return queues.some((name) => name.includes("*")) ? 'a * in "queues" is not a wildcard: list each queue' : undefined;
 }
 
-/**
- * What a caller may see: which queues, and with which names. The default shows all unchanged. Callers with the same
- * `key` see the same and share encoded events.
- */
+/** Says which queues a restricted caller may see, and under which names. Views with the same `key` are equivalent. */
 export interface EventView {
   readonly key: string;
   sees(queue: string): boolean;
@@ -57,13 +59,16 @@ export interface EventView {
 export class EventFilter {
   /** Filters with the same key match the same events. */
   readonly key: string;
-  /** True: matches all events. */
+  /** Whether the filter matches every event. */
   readonly all: boolean;
-  /** Undefined: all. */
+  /** The names of the queues that match, or undefined if all do. */
   readonly queues: ReadonlySet<string> | undefined;
-  /** Low 40 bits of creation sequences, as in IDs. Undefined: all. */
+  /**
+   * The jobs that match, by the low 40 bits of their sequence numbers as in their IDs. It is undefined if all jobs
+   * match.
+   */
   readonly jobs: ReadonlySet<number> | undefined;
-  /** By number of the type. Undefined: all. */
+  /** Has a 1 at the number of each event type that matches. It is undefined if all types match. */
   readonly types: Uint8Array | undefined;
 
   constructor(
@@ -94,7 +99,7 @@ export class EventFilter {
   }
 }
 
-/** The filter for event streams. Undefined: all events, unchanged. */
+/** Returns a caller's view of the events, or undefined if the caller may see all of them unchanged. */
 export function eventViewOf(principal: Principal | undefined): EventView | undefined {
   if (principal === undefined || principal.seesAll) return undefined;
   const { prefix, identity } = principal;
@@ -103,7 +108,8 @@ export function eventViewOf(principal: Principal | undefined): EventView | undef
     key: JSON.stringify([principal.namespace, identity.queueScope]),
     sees: (queue) => (queue === "" ? !strict : mayKnowQueue(principal, queue)),
     shown: (queue) => ownName(principal, queue),
-    // With one shard, this admin would get the events of `acme::mail`. An empty result would hide the difference.
+    // An admin of a sharded server gets an error for another namespace's queue, such as `acme::mail`. That filter works
+    // with one shard, and an empty stream would hide the difference.
     checkName: principal.ownsServerSettings ? (queue) => fullName(principal, queue) : undefined,
   };
 }

@@ -1,3 +1,5 @@
+// Keeps subscribers of quiet queues out of the event hub's loop, so that thousands of them cost almost nothing.
+
 import type { EventLog, EventQueue } from "@corvo/engine";
 import type { EventFilter } from "./filter.js";
 
@@ -6,11 +8,11 @@ export interface QuietReader {
 }
 
 /**
- * Subscribers of certain queues that have received all their events. They cost nothing until an event of one of their
- * queues occurs: new events are checked once for all of them, by queue.
+ * Holds the subscribers that filter by queue and have received all their events. Each new event is looked up once by
+ * its queue, and wakes only the subscribers of that queue.
  */
 export class IdleSubscribers<R extends QuietReader> {
-  /** All events up to this one were checked for these subscribers. */
+  /** The sequence number of the last event that has been checked for these subscribers. */
   inspectedSeq = 0;
   private readonly byQueue = new Map<string, Set<R>>();
   private readonly all = new Set<R>();
@@ -22,8 +24,8 @@ export class IdleSubscribers<R extends QuietReader> {
   }
 
   /**
-   * `after`: the last event that the subscriber has seen. It must not be before `inspected`, except for the first
-   * subscriber.
+   * Adds a subscriber that has seen the events up to `after`. Unless it is the first subscriber, `after` must be at
+   * least `inspectedSeq`.
    */
   add(reader: R, after: number): void {
     if (this.all.size === 0) this.inspectedSeq = after;
@@ -45,8 +47,7 @@ export class IdleSubscribers<R extends QuietReader> {
   }
 
   /**
-   * Checks all new events, 40 ns each. Calls `wake` for each subscriber with a matching event and removes it from
-   * these.
+   * Checks the new events, at about 40 ns each. Every subscriber of an event's queue is removed and passed to `wake`.
    */
   inspect(wake: (reader: R, seen: number) => void): void {
     const { events } = this;

@@ -1,3 +1,5 @@
+// Serves `GET /api/v1/events`, which streams events to browsers and other HTTP clients as server-sent events.
+
 import type { ServerResponse } from "node:http";
 import { logIndexHeader, type NodeRequest, type NodeResponse, serverTiming } from "@corvo/transport";
 import { withoutChunks } from "./block.js";
@@ -8,9 +10,9 @@ const keepaliveText = ":keepalive\n\n";
 const keepaliveChunk = Buffer.from(`${keepaliveText.length.toString(16)}\r\n${keepaliveText}\r\n`);
 
 /**
- * `GET /api/v1/events`: events as server-sent events. Over HTTP/1.1 each event is one chunk, because parsers of v0.3
- * lose split ones, but those of one turn are sent in one write. `seen`: the log index that the node has applied; the
- * stream contains all events up to it, from its start position.
+ * Subscribes a request to the hub. Over HTTP/1.1 each event has its own chunk, because Corvo 0.3 clients lose events
+ * that are split. `seen` is the log index that this node has applied, and the stream has every event from its start
+ * position up to that index.
  */
 export function serveEvents(
   hub: EventHub,
@@ -53,7 +55,7 @@ export function serveEvents(
   const taken = (): void => subscription.resume();
   const sink: EventSink = {
     form: "sse",
-    // Writes one part at a time, because the event loop handles waiting data at a cost that is not measured.
+    // Only one write is pending at a time, because buffered data costs the event loop time that the hub cannot measure.
     ready: () => !(outgoing.writableLength > 0),
     unsent: () => outgoing.writableLength || 0,
     write: (bytes) => void outgoing.write(framed ? bytes : withoutChunks(bytes), taken),
@@ -66,7 +68,7 @@ export function serveEvents(
   outgoing.on("error", () => subscription.close());
 }
 
-/** A sequence number. Undefined: invalid. */
+/** Parses an event's sequence number, and returns undefined if it is invalid. */
 function position(text: string | null | undefined): number | undefined {
   if (text === null || text === undefined || !/^\d{1,20}$/.test(text)) return undefined;
   return Math.min(Number(text), Number.MAX_SAFE_INTEGER);

@@ -29,6 +29,7 @@ import { noLeader, type OutputQuery, OutputReader } from "./follow.js";
 
 const catchUpMsMax = 2000;
 
+/** Serves the output streams of all shards, and tracks the open ones so that a shutdown can interrupt them. */
 export class OutputStreams {
   private readonly open = new Set<() => void>();
   private readonly rounds: ReadRounds[];

@@ -34,7 +34,7 @@ export async function eraseQuotes(own: ShardDeps, all: readonly ShardDeps[]): Pr
   if (auditSerials.length > 0) await submit(all[0].shard.relay, { auditSerials });
 }
 
-/** A job whose record cannot be read counts as existing. */
+/** Reports whether a job is in none of these shards. A job whose record cannot be read counts as existing. */
 export async function isGone(shards: readonly RpcDeps[], jobId: string): Promise<boolean> {
   await setImmediate(); // Requests take turns with the lookups.
   for (const deps of shards)

@@ -1,4 +1,4 @@
-// `corvo purge`: deletes the finished jobs of all shards on demand. Each shard's leader executes its own part.
+// Implements `corvo purge`, which deletes the finished jobs of all shards. Each shard's leader executes its own part.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
@@ -58,7 +58,8 @@ export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, valida
     const result = fromBinary(PurgeResultSchema, outcome);
     for (const state of states) purged[state] += result[state];
   }
-  // The audit log cannot be written when the disk has no room at all.
+  // The purge is also written to the server's log, because the audit log cannot be written when the disk is completely
+  // full.
   deps.log.info("purged finished jobs on request", {
     ...callerFacts(call),
     older_than_ms: ageMs,

@@ -40,12 +40,13 @@ interface Part {
   rebuildAfterMs: number;
 }
 
+/** Checks the free disk space, and frees some for one shard after another when it is short. */
 class Reclaimer {
   private running: Promise<void> | undefined;
 
   constructor(private readonly parts: readonly Part[]) {}
 
-  /** Call it every second. */
+  /** Starts a check unless one is still running. Call it every second. */
   check(): void {
     this.running ??= this.checkAll().finally(() => {
       this.running = undefined;
@@ -105,7 +106,7 @@ async function giveUpDerivedData(part: Part): Promise<boolean> {
   const { liveJobs, finishedJobs } = replica.engine;
   if (spare >= indexBytesPerJob * (liveJobs + finishedJobs)) {
     log.info("rebuilding the search index because there is enough disk space again");
-    view.rebuild().catch(() => {}); // the view logs its error and tries again
+    view.rebuild().catch(() => {}); // The index logs its own error and tries again.
   }
   return false;
 }

@@ -51,7 +51,10 @@ export class Retention {
     private readonly replica: Replica,
   ) {}
 
-  /** Call it every second. It logs nothing if there is nothing to delete. */
+  /**
+   * Purges the shard's expired jobs, and should be called every second. It adds no log entry if there is nothing to
+   * delete.
+   */
   check(): void {
     const { deps, replica } = this;
     const { clock, retentionIntervalMs } = deps.options;

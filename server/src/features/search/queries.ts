@@ -28,7 +28,7 @@ export interface SearchDeps extends RpcDeps {
   readonly clientNames: ClientNames;
 }
 
-/** Maximum time that a search waits for earlier writes. */
+/** How long a search waits for the index to catch up with earlier writes. */
 const freshMsMax = 1_000;
 
 const conditionsMax = 100;
@@ -37,7 +37,9 @@ function ms(time: Timestamp | undefined): number | undefined {
   return time && Number(time.seconds) * 1000 + Math.floor(time.nanos / 1_000_000);
 }
 
-/** Runs a query of the view for a caller, who may have only so many at a time. Throws an error for the caller. */
+/**
+ * Runs a query against the search index, within the caller's limit on concurrent searches. Failures become RPC errors.
+ */
 export async function queryView<T>(deps: SearchDeps, call: Call, run: (by: Requester) => Promise<T>): Promise<T> {
   const leave = deps.open.searches.enter(call);
   const client = tenantOf(deps.clientNames(call.principal, call.peer));
@@ -52,7 +54,10 @@ export async function queryView<T>(deps: SearchDeps, call: Call, run: (by: Reque
   }
 }
 
-/** The view, after it contains earlier writes. It must contain a requested index. */
+/**
+ * Returns the search index after giving it time to catch up with earlier writes. Throws if it has not reached the log
+ * index `minIndex`.
+ */
 export async function fresh(deps: SearchDeps, call: Call, minIndex: number): Promise<View> {
   const view = viewOf(deps);
   const { engine } = deps.replica;
@@ -89,7 +94,10 @@ export function refusal(cause: unknown): unknown {
   return cause;
 }
 
-/** Limits a search to the queues that the caller may see. Call it after any wait, which can bring new ones. */
+/**
+ * Limits a search to the queues that the caller may see. Call it after any wait, because queues can be created
+ * meanwhile.
+ */
 export function within(deps: SearchDeps, call: Call): { onlyQueues?: string[] } {
   const onlyQueues = readsOf(deps, call).fullQueueNames();
   return onlyQueues === undefined ? {} : { onlyQueues };
@@ -108,11 +116,11 @@ export function checkQueueIsNoPattern(deps: SearchDeps, call: Call, { queue }: J
   call.addHeader("corvo-warning", message);
 }
 
-/** Conditions of a search or a filter, which have the same fields. */
+/** Converts a search request or a bulk filter, which have the same fields, to a filter for the search index. */
 export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFilter {
   const who = principalOf(call);
   const tags = Object.entries(f.tags);
-  // SQLite refuses an expression that is deeper than 1,000.
+  // The lists are limited because SQLite rejects an expression that is more than 1,000 levels deep.
   for (const [field, list] of Object.entries({ tags, state: f.state }))
     if (list.length > conditionsMax)
       throw rejected("TOO_LARGE", `too many ${field}: ${list.length} (max ${conditionsMax})`, { field });

@@ -1,3 +1,5 @@
+// Builds the HTTP request that tells a subscriber that a queue has jobs, in Corvo's format or in codeQ's.
+
 import { randomUUID } from "node:crypto";
 import { wholeSeconds } from "../../util/times.js";
 import { signatureHeaders } from "../webhooks/sign.js";
@@ -8,7 +10,7 @@ export interface Notification {
   body: Buffer;
 }
 
-/** What a subscriber of Corvo's API gets. `queue`: its name in the namespace. */
+/** Builds a notification in Corvo's format. `queue` is the queue's name without its namespace prefix. */
 export function corvoNotification(
   { id, secret }: { id: string; secret: string },
   queue: string,
@@ -21,7 +23,7 @@ export function corvoNotification(
   return { headers: { "Content-Type": "application/json", "User-Agent": "Corvo-Webhooks", ...signature }, body };
 }
 
-/** What a subscriber of codeQ's API gets. */
+/** Builds a notification in codeQ's format. */
 export function codeqNotification(secret: string, eventType: string, queueDepth: number, nowMs: number): Notification {
   const claimUrl = "/v1/codeq/tasks/claim";
   const sentAt = wholeSeconds(nowMs);

@@ -1,3 +1,5 @@
+// Tests that subscribers learn of every queue that gets jobs, and that many of them do not block the event loop.
+
 import { ManualClock } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { ReadyNotifier } from "./notifier.js";

@@ -1,3 +1,5 @@
+// Notifies subscribers over HTTP when an empty queue gets a job, so that workers can sleep instead of polling.
+
 import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
 import { ConditionWaits } from "@corvo/protocol";
 import { accessOf, restExtensions, SharedLimit, Turn } from "@corvo/transport";
@@ -18,31 +20,31 @@ interface Subscriber extends Omit<Subscription, "createdBy" | "renewedBy"> {
   id: string;
 }
 
-/** Reading all subscriptions again takes at most one part in so many of the time. */
+/** After reloading the subscriptions, the notifier waits this many times as long before it reloads them again. */
 const readShare = 20;
 const subscribeAccess = accessOf(SubscriptionService.method.createSubscription, restExtensions);
 
 /**
- * Tells subscribers that a queue without jobs has one. Only the leader does, once, and without another attempt: workers
- * look for jobs by themselves, too.
+ * Chooses the subscribers to notify, and respects the minimum interval of each. Only the leader sends notifications. A
+ * failed one is not retried, because workers also look for jobs by themselves.
  */
 export class ReadyNotifier {
-  /** Subscribers of a queue, by its name in the whole server. */
+  /** The subscribers of each queue, by the queue's full name. */
   private readonly ofQueue = new Map<string, Subscriber[]>();
-  /** Subscribers of all queues of a tenant, by the prefix of their names. */
+  /** The subscribers of all queues in a namespace, by the namespace's prefix. */
   private readonly ofTenant = new Map<string, Subscriber[]>();
   private readonly byId = new Map<string, Subscriber>();
   private version = -1;
   private readAgainMs = 0;
   private readonly turns = new Map<string, number>();
   private readonly notifiedMs = new Map<string, number>();
-  /** By subscription: the queues whose notification waits for the end of its interval. */
+  /** The queues whose notifications wait until the subscriber's minimum interval has passed, by subscription ID. */
   private readonly late = new Map<string, { queues: Set<string>; cancelTimer: () => void }>();
-  /** Limits the notifications at a time. Tenants share it, and those above it are not sent. */
+  /** Limits the concurrent notifications, and is shared among namespaces. Notifications above the limit are dropped. */
   private readonly inFlight: SharedLimit;
-  /** Queues that have got jobs, but their subscribers were not told yet. */
+  /** The queues that have new jobs and whose subscribers have not been notified yet. */
   private readonly queuesWithNewJobs = new Set<string>();
-  /** By subscription: the same, when its interval has ended. */
+  /** The queues from `late` whose interval has passed, by subscription ID. */
   private readonly due = new Map<string, Set<string>>();
   private notifying = false;
   /** The number of notifications that have no response yet. */
@@ -57,19 +59,23 @@ export class ReadyNotifier {
     this.inFlight = new SharedLimit(deps.options.socketsPerUseMax);
   }
 
-  /** Call it after entries were applied. `queues`: those that had no job and got one. */
+  /** Call this after entries have been applied, with the queues that were empty and now have a job. */
   refilled(queues: readonly string[]): void {
     if (queues.length === 0 || !this.deps.replica.serving) return;
     for (const queue of queues) this.queuesWithNewJobs.add(queue);
     if (!this.notifying) void this.notifyAll();
   }
 
-  /** A tenant can have thousands of subscribers and queues, so other work runs in between. */
+  /**
+   * Sends all notifications that are due. A namespace can have thousands of subscribers and queues, so other work runs
+   * in between.
+   */
   private async notifyAll(): Promise<void> {
     this.notifying = true;
     const turn = new Turn();
     while (this.queuesWithNewJobs.size + this.due.size > 0 && !this.stopped) {
-      // Those who subscribed before these queues got jobs are in the state now.
+      // The queues are taken before the subscriptions are reloaded, so everyone who subscribed before these jobs
+      // arrived is included.
       const queues = [...this.queuesWithNewJobs];
       const due = [...this.due];
       this.queuesWithNewJobs.clear();
@@ -93,7 +99,7 @@ export class ReadyNotifier {
 
   private async notifyAboutQueue(queue: string, turn: Turn): Promise<void> {
     const subscribers = [...(this.ofQueue.get(queue) ?? []), ...(this.ofTenant.get(tenantPrefix(queue)) ?? [])];
-    // Before the choice: a member that may not be told must not take the notification of its group.
+    // Access is checked first, so that a subscriber without access cannot take the only notification of its group.
     const allowed = subscribers.filter((one) => this.mayKnow(one, queue));
     for (const one of this.chosen(queue, allowed)) {
       if (this.stopped) return;
@@ -103,7 +109,10 @@ export class ReadyNotifier {
     await turn.end();
   }
 
-  /** One queue now, the others after further intervals. Nothing if the subscription has ended meanwhile. */
+  /**
+   * Notifies a subscriber of the first queue that still has jobs, and delays the others again. It does nothing if the
+   * subscription has ended.
+   */
   private async notifyDelayed(id: string, queues: Set<string>, turn: Turn): Promise<void> {
     const one = this.byId.get(id);
     if (one === undefined || this.stopped) return;
@@ -111,7 +120,7 @@ export class ReadyNotifier {
     await turn.end();
   }
 
-  /** False: the key of the subscription could not make it now, or has no access to this queue. */
+  /** Reports whether the API key behind a subscription may still subscribe, and has access to this queue. */
   private mayKnow({ keyHash }: Subscriber, queue: string): boolean {
     if (keyHash === undefined) return true;
     const { guard } = this.deps;
@@ -127,7 +136,10 @@ export class ReadyNotifier {
     this.late.clear();
   }
 
-  /** Waits if the last read was a moment ago: with the old list, a new subscriber would never learn of these jobs. */
+  /**
+   * Reloads the subscriptions. If it is too soon for that, it waits, because with the old list a new subscriber would
+   * never learn of these jobs.
+   */
   private async read(turn: Turn): Promise<void> {
     const { clock } = this.deps;
     const waitMs = this.readAgainMs - clock.monotonicMs();
@@ -141,7 +153,8 @@ export class ReadyNotifier {
     this.byId.clear();
     for (const { name, text, namespace } of engine.allDocuments(subscriptionPrefix)) {
       const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
-      // Field by field, so that all subscribers have one shape: they are read for each queue.
+      // The fields are copied one by one, so that all subscribers have the same shape in V8. They are read for every
+      // queue.
       const { api, url, queues, commands, mode, groupId, minIntervalSeconds, secret, keyHash } = subscriptionIn({
         text,
       });
@@ -157,7 +170,7 @@ export class ReadyNotifier {
     this.readAgainMs = clock.monotonicMs() + (clock.monotonicMs() - startMs) * readShare;
   }
 
-  /** All with the mode `fanout`, one of each group, and one with the mode `hash`. */
+  /** Chooses every subscriber with the mode `fanout`, one of each group, and one of those with the mode `hash`. */
   private chosen(queue: string, subscribers: readonly Subscriber[]): Subscriber[] {
     const chosen: Subscriber[] = [];
     const groups = new Map<string, Subscriber[]>();
@@ -175,7 +188,7 @@ export class ReadyNotifier {
     return chosen;
   }
 
-  /** One of them that may be told now, beginning with this number, or else the one with this number. */
+  /** Returns the first subscriber from `start` on that may be notified now, or the one at `start` if none may. */
   private freeFrom(nodes: readonly Subscriber[], start: number): Subscriber {
     for (let i = 0; i < nodes.length; i++) {
       const one = nodes[(start + i) % nodes.length];
@@ -184,7 +197,7 @@ export class ReadyNotifier {
     return nodes[start % nodes.length];
   }
 
-  /** Until the subscriber may be told again. */
+  /** Returns the time until a subscriber may be notified again. */
   private waitMs({ id, minIntervalSeconds }: Subscriber): number {
     return (this.notifiedMs.get(id) ?? Number.NEGATIVE_INFINITY) + minIntervalSeconds * 1000 - this.deps.nowMs();
   }

@@ -1,3 +1,6 @@
+// Creates, renews and deletes subscriptions. Each one is a JSON document in the replicated state, and expires unless it
+// is renewed.
+
 import { randomUUID } from "node:crypto";
 import type { DocumentRecord } from "@corvo/engine";
 import { type Call, RpcError } from "@corvo/transport";
@@ -6,22 +9,28 @@ import { readsOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import { putDocument } from "../../rpc/put-document.js";
 
-/** Names of the documents that contain subscriptions. */
+/** The names of all documents that contain subscriptions start with this prefix. */
 export const subscriptionPrefix = "subscription/";
 
-/** A worker that wants to know when there are jobs. */
+/** Describes where and how a worker wants to be notified of new jobs. */
 export interface SubscriptionSpec {
-  /** The API that has made it. */
+  /** The API through which the subscription was created, which decides the format of its notifications. */
   api: "corvo" | "codeq";
   url: string;
-  /** Empty: all. */
+  /** The queues to watch. An empty list means all queues of the namespace. */
   queues: string[];
-  /** Only of codeQ: for each queue, its command as the worker writes it. Its token allows no other spelling in a claim. */
+  /**
+   * In a codeQ subscription, each queue's command as the worker spells it. The worker's token allows no other spelling
+   * in a claim.
+   */
   commands?: string[];
   mode: "fanout" | "group" | "hash";
   groupId: string;
   minIntervalSeconds: number;
-  /** Empty: none. Those of codeQ have the secret of its settings. */
+  /**
+   * The secret that signs the notifications, or an empty string. codeQ subscriptions use the secret in codeQ's settings
+   * instead.
+   */
   secret: string;
 }
 
@@ -33,12 +42,12 @@ interface Author {
 export interface Subscription extends SubscriptionSpec {
   createdBy: Author;
   renewedBy?: Author;
-  /** Of the key of Corvo that has made or last renewed it. Undefined: it was another credential. */
+  /** The hash of the API key that created or last renewed the subscription. It is undefined for other credentials. */
   keyHash?: string;
 }
 
 interface Lifetime {
-  /** 0 or less: the default. */
+  /** How long the subscription lasts. A value of 0 or less selects the default. */
   ttlSeconds: number;
   validateOnly?: boolean;
 }
@@ -62,7 +71,10 @@ export async function addSubscription(
   return { id, expiresMs };
 }
 
-/** Returns the new end. Undefined: the caller's namespace has no such subscription. */
+/**
+ * Renews a subscription and returns its new expiry time, or undefined if the caller's namespace has no such
+ * subscription.
+ */
 export async function renewSubscription(
   deps: RpcDeps,
   call: Call,
@@ -76,7 +88,7 @@ export async function renewSubscription(
   const text = JSON.stringify({ ...subscriptionIn(found), renewedBy: authorOf(who), keyHash: keyHashOf(who) });
   const expiresMs = endOf(deps.nowMs(), ttlSeconds, who);
   try {
-    // With the revision, so that it cannot bring back one that is being deleted.
+    // The write names the revision that it replaces, so that it cannot bring back a subscription that is being deleted.
     await putDocument(deps, call, { name, text, expiresMs, replaces: found.revision, validateOnly });
     return expiresMs;
   } catch (cause) {
@@ -85,7 +97,7 @@ export async function renewSubscription(
   }
 }
 
-/** False: the caller sees no such subscription. */
+/** Deletes a subscription. Returns false if the caller cannot see one with this ID. */
 export async function deleteSubscription(deps: RpcDeps, call: Call, id: string, validateOnly: boolean) {
   const name = subscriptionPrefix + id;
   const [found] = readsOf(deps, call).documents(name, "", 1);
@@ -99,20 +111,21 @@ export function subscriptionIn({ text }: Pick<DocumentRecord, "text">): Subscrip
   return JSON.parse(text) as Subscription;
 }
 
-/** The queues of a subscription, by their names in its namespace. */
+/** Returns a subscription's queues without duplicates. Their names have no namespace prefix. */
 export function queuesOf({ queues }: Pick<SubscriptionSpec, "queues">): string[] {
   return [...new Set(queues)];
 }
 
-/** What the names of a tenant's queues begin with in the whole server. Empty: the default tenant. */
+/** Returns the namespace prefix of a full queue name, such as `acme::`. It is empty for the default namespace. */
 export function tenantPrefix(queue: string): string {
   const end = queue.indexOf("::");
   return end === -1 ? "" : queue.slice(0, end + 2);
 }
 
 /**
- * A subscription ends with the credential that asks for it. It always gets the default time: workers of codeQ renew at
- * fixed intervals, and replace their tokens only when these expire.
+ * Returns when a subscription expires, which is normally no later than the caller's credential. A credential never
+ * shortens it below the default lifetime, because codeQ workers renew at fixed intervals and replace their tokens only
+ * when these expire.
  */
 function endOf(nowMs: number, ttlSeconds: number, who: Principal | undefined): number {
   const after = (seconds: number): number => Math.ceil(nowMs / 1000 + seconds) * 1000;

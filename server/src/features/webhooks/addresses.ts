@@ -1,8 +1,11 @@
+// Tells public network addresses from private ones. Users choose the URLs of webhooks, and must not be able to reach
+// internal services through the server (server-side request forgery).
+
 import { BlockList, isIP, isIPv4, isIPv6 } from "node:net";
 
 /**
- * Networks that are not public: this machine, private and link-local ones, and those for documentation, tests and
- * translation.
+ * The networks that are not public: loopback, private, link-local and multicast networks, and those reserved for
+ * documentation, tests and address translation.
  */
 const networks: readonly [network: string, prefix: number][] = [
   ["0.0.0.0", 8],
@@ -39,7 +42,7 @@ const networks: readonly [network: string, prefix: number][] = [
 const blocked = new BlockList();
 for (const [network, prefix] of networks) blocked.addSubnet(network, prefix, isIPv4(network) ? "ipv4" : "ipv6");
 
-/** True for a public address. False also for invalid ones. */
+/** Reports whether a text is a valid, public IP address. */
 export function isPublicAddress(address: string): boolean {
   const [plain] = address.split("%", 1);
   if (isIPv4(plain)) return !blocked.check(plain, "ipv4");
@@ -67,7 +70,7 @@ export function privateHostText(host: string): string {
   return `${host} is a loopback or private network address; to allow it, start the server with --webhook-allow-private`;
 }
 
-/** The IPv4 address in an IPv4-mapped one, in any notation. */
+/** Returns the IPv4 address inside an IPv4-mapped IPv6 address in any notation, or undefined for other addresses. */
 function embeddedIpv4(address: string): string | undefined {
   const written = new URL(`http://[${address}]/`).hostname.slice(1, -1);
   const match = /^::ffff:([0-9a-f]{1,4}):([0-9a-f]{1,4})$/.exec(written);

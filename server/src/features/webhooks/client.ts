@@ -1,3 +1,6 @@
+// Sends the HTTP requests of webhooks, callbacks and notifications. The endpoint is not trusted, so the client checks
+// its address and limits what it reads of the response.
+
 import http from "node:http";
 import https from "node:https";
 import { isIP, type LookupFunction, type Socket } from "node:net";
@@ -5,27 +8,27 @@ import { isPublicAddress, privateHostText } from "./addresses.js";
 import { type Lookup, tenantsLookup } from "./names.js";
 
 export interface PostOptions {
-  /** True: addresses of this machine and of private networks are allowed. */
+  /** Whether loopback and private addresses are allowed. */
   allowPrivate: boolean;
   /** The time limit of an attempt, including the response. The caller enforces it through the signal of `post`. */
   timeoutMs: number;
-  /** Decides whether an address may be used. For tests. Default: only public ones. */
+  /** Lets tests decide which addresses may be used. By default, only public ones may. */
   allowed?: (address: string) => boolean;
-  /** Resolves names. For tests. */
+  /** Lets tests replace the DNS lookup. */
   lookup?: Lookup;
 }
 
-/** Result of an attempt. */
+/** The result of one delivery attempt. */
 export interface PostResult {
-  /** HTTP status. 0: no response. */
+  /** The response's HTTP status, or 0 if there was no response. */
   status: number;
-  /** Empty: the status was 2xx. */
+  /** Why the attempt failed. It is empty if the status was 2xx. */
   error: string;
 }
 
-/** Maximum number of bytes that are read of a response. The content is ignored. */
+/** At most this many bytes of a response are read. Their content is ignored. */
 const responseBytesMax = 64 * 1024;
-/** Responses with a status of 1xx. No other limit counts them. */
+/** The maximum number of informational (1xx) responses to a request, which no other limit counts. */
 const interimMax = 10;
 
 class PrivateAddress extends Error {
@@ -35,8 +38,8 @@ class PrivateAddress extends Error {
 }
 
 /**
- * Sends one POST without following redirects. Checks the address to which a name resolves, and again the address to
- * which the socket is connected, so that a changing DNS entry has no effect.
+ * Sends POST requests without following redirects. It checks the address to which a name resolves, and again the
+ * address to which the socket has connected, so that DNS rebinding cannot get around the check.
  */
 export class WebhookClient {
   private readonly allowed: (address: string) => boolean;
@@ -99,7 +102,7 @@ export class WebhookClient {
       });
       const send = (socket: Socket): void => {
         const address = socket.remoteAddress;
-        if (address === undefined) return; // the socket is already broken and reports an error
+        if (address === undefined) return; // The socket is already broken, and will report an error.
         if (!this.allowed(address)) {
           done({ status: 0, error: new PrivateAddress(address).message });
           request.destroy();
@@ -145,7 +148,7 @@ export class WebhookClient {
   }
 }
 
-/** Returns only allowed addresses. Fails if there are none. */
+/** Wraps a DNS lookup so that it returns only allowed addresses, and fails if there are none. */
 function guardedLookup(lookup: Lookup, allowed: (address: string) => boolean): LookupFunction {
   return (hostname, options, callback) => {
     lookup(hostname, { ...options, all: true }, (error, all) => {

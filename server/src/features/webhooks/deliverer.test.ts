@@ -1,3 +1,6 @@
+// Tests that failing or slow webhook endpoints neither block the event loop nor delay the deliveries to other
+// endpoints.
+
 import { setImmediate } from "node:timers/promises";
 import type { Engine, WebhookRecord } from "@corvo/engine";
 import { ManualClock } from "@corvo/protocol";

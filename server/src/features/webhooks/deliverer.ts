@@ -1,3 +1,6 @@
+// Delivers webhooks and job callbacks at least once. The engine stores the pending deliveries. The leader sends them,
+// retries them with backoff, and logs the outcome of each attempt.
+
 import { type Engine, isOther, type WebhookDeliveryRecord, type WebhookRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeWebhookDeliveredCommand, type WebhookOutcomeInit } from "@corvo/gen/corvo/internal/v1/webhook_fast.js";
@@ -14,22 +17,22 @@ export interface Message {
   body: Buffer;
   /** After this many failures, the delivery is a dead letter. */
   attemptsMax: number;
-  /** Delay after the n-th failure. */
+  /** Returns the delay before the next attempt, after `attempts` failures. */
   retryMs(attempts: number): number;
-  /** It was delivered, or given up. */
+  /** Is called when the delivery has succeeded or has been given up. */
   settled?(delivered: boolean): void;
 }
 
 export interface DelivererOptions {
   engine: Pick<Engine, "lastDeliverySerial" | "webhookDelivery" | "webhookPending" | "webhooks" | "webhooksVersion">;
-  /** True: this node is the leader. Only the leader delivers. */
+  /** Reports whether this node is the leader, which is the only node that delivers. */
   serving: () => boolean;
-  /** Proposes the outcomes of deliveries. */
+  /** Submits a command with the outcomes of deliveries to the log. */
   propose: (body: Uint8Array) => void;
   post: (url: string, headers: Record<string, string>, body: Buffer) => Promise<PostResult>;
   /**
-   * The message of a callback that has a form of its own. Undefined: it looks like an event. A number: it may be sent after
-   * so many milliseconds.
+   * Returns the message for a callback that has its own format, or undefined if it is sent like an event. If it returns
+   * a number, the callback must wait for that many milliseconds.
    */
   callback?: (event: WebhookDeliveryRecord) => Promise<Message | number | undefined>;
   /** Gives a namespace its callback secret unless it has one, and returns it. It is empty if it cannot be stored now. */
@@ -39,45 +42,47 @@ export interface DelivererOptions {
   clock: Clock;
   /** The time that is written into deliveries and their outcomes. */
   nowMs: () => number;
-  /** From 0 to below 1. */
+  /** Returns a random number that is at least 0 and less than 1. */
   random: () => number;
   log: Log;
 }
 
 /**
- * Maximum number of concurrent deliveries per receiver. One that hangs for its 10 s does not delay others.
+ * The maximum number of concurrent deliveries to one receiver, so that a receiver that hangs does not delay the others.
  */
 const perReceiverMax = 8;
 /**
- * Deliveries that start in one turn of the event loop: about 5 ms. More of them, of which each fails at once, would
- * follow each other without an end, and no other caller would be served.
+ * At most this many deliveries start in one turn of the event loop, which takes about 5 ms. Without a limit, deliveries
+ * that fail at once could keep the server from serving requests.
  */
 const startsMax = 16;
-/** Outcomes of deliveries are logged after this time, or when there are enough. */
+/** Outcomes are logged in batches, after this time or as soon as there are `settleMax` of them. */
 const settleMs = 20;
 const settleMax = 256;
 const backoffMsMax = 300_000;
 
 /**
- * Deliveries of one webhook. Callbacks of jobs belong to one webhook, but each server that gets some is a receiver.
- * Invariant: the first event of a busy line is being delivered or waits for another attempt.
+ * The pending deliveries to one endpoint. A webhook is normally one receiver. A namespace's job callbacks all belong to
+ * one webhook, so each of their hosts is a separate receiver.
  */
 interface Receiver {
   key: string;
-  /** Serial of the webhook. */
+  /** The serial number of the webhook in the engine. */
   webhook: number;
-  /** Under which its deliveries count in the limit of all. */
+  /** The namespace that these deliveries count against in the limit on concurrent deliveries. */
   namespace: string;
-  /** Events by job, in order. Events without a job: 0. */
+  /** The pending events of each job, by the job's sequence number. Events without a job have the key 0. */
   lines: Map<number, Line>;
-  /** Lines with events that are not busy. */
+  /** The lines that have events and are not busy. */
   ready: Line[];
   inFlight: number;
 }
 
+/** One job's pending events for one receiver, which are delivered in order. */
 interface Line {
   jobSeq: number;
   events: { serial: number; attempts: number }[];
+  /** This is true exactly while the first event is being delivered or waits for another attempt. */
   busy: boolean;
   cancelRetry: (() => void) | undefined;
 }
@@ -90,19 +95,24 @@ export interface DelivererCounters {
 }
 
 /**
- * Delivers the pending events in the log and proposes their outcomes. It has no data of its own: after a restart, or on
- * a new leader, every delivery without an outcome is repeated with the same event ID. Events of one job are delivered
- * in order; a failing one delays only its job, and a failing server only what it receives.
+ * Schedules the pending deliveries and logs their outcomes. It stores nothing itself, so after a restart or a change of
+ * leader, every delivery without an outcome is repeated with the same event ID. A job's events are delivered in order.
+ * A failing event delays only that job's later events, and a failing endpoint only its own deliveries.
  */
 export class WebhookDeliverer {
   readonly counters: DelivererCounters = { attempts: 0, delivered: 0, failed: 0, dead: 0 };
   private readonly hooks = new Map<number, WebhookRecord>();
   private readonly receivers = new Map<string, Receiver>();
-  /** Those that may have a delivery to start, by namespace. A tenant can have very many that wait for another attempt. */
+  /**
+   * The receivers that may have a delivery to start, by namespace. This avoids scanning the many that only wait for a
+   * retry.
+   */
   private readonly due = new Map<string, Set<Receiver>>();
   private version = -1;
   private seenSerial = 0;
-  /** Concurrent deliveries, by namespace: webhooks of one that hang leave room for those of others. */
+  /**
+   * Counts the running deliveries by namespace, so that one namespace's hanging endpoints leave room for the others.
+   */
   private readonly inFlight: SharedLimit;
   private outcomes: WebhookOutcomeInit[] = [];
   private cancelSettling: (() => void) | undefined;
@@ -116,7 +126,7 @@ export class WebhookDeliverer {
     this.inFlight = new SharedLimit(o.inFlightMax);
   }
 
-  /** An entry was applied. */
+  /** Call this after each applied log entry. */
   wake(): void {
     if (!this.planned && this.mayHaveWork()) this.plan();
   }
@@ -149,7 +159,10 @@ export class WebhookDeliverer {
     if (!this.stopped) this.propose();
   }
 
-  /** On a node that is not the leader: the leader delivers, and a new leader reads everything again. */
+  /**
+   * Drops everything that is scheduled, because this node has stopped or is not the leader. As leader, it reads it all
+   * again.
+   */
   private forgetAll(): void {
     for (const receiver of this.receivers.values()) this.forget(receiver);
     this.hooks.clear();
@@ -222,7 +235,9 @@ export class WebhookDeliverer {
     this.noteDue(receiver);
   }
 
-  /** A delivery can end after its receiver was forgotten. */
+  /**
+   * Reports whether a receiver can start a delivery. It may have been dropped while one of its deliveries was running.
+   */
   private mayStart(receiver: Receiver): boolean {
     const { key, inFlight, ready } = receiver;
     return inFlight < perReceiverMax && ready.length > 0 && this.receivers.get(key) === receiver;
@@ -234,7 +249,7 @@ export class WebhookDeliverer {
     this.due.set(receiver.namespace, receivers.add(receiver));
   }
 
-  /** Namespaces take turns, and so do the receivers of each: one whose delivery starts moves to the end. */
+  /** Starts deliveries in round-robin order, first among the namespaces and then among the receivers of each. */
   private startSome(): void {
     let left = startsMax;
     for (const [namespace, receivers] of this.due) {
@@ -317,7 +332,7 @@ export class WebhookDeliverer {
     this.next(receiver, line);
   }
 
-  /** An event as webhooks receive it. */
+  /** Builds the message for an event in Corvo's standard webhook format. */
   private usual(hook: WebhookRecord, event: WebhookDeliveryRecord): Message {
     return {
       url: event.url === "" ? hook.url : event.url,
@@ -328,7 +343,7 @@ export class WebhookDeliverer {
     };
   }
 
-  /** The first event of the line is done. */
+  /** Removes a line's first event, which needs no further attempt, and makes the next one ready. */
   private next(receiver: Receiver, line: Line): void {
     line.events.shift();
     line.busy = false;
@@ -364,13 +379,14 @@ export class WebhookDeliverer {
   }
 }
 
-/** Host and port: what answers, or fails, as one. */
+/** Returns a URL's host and port. Callbacks to the same host and port usually fail together. */
 function serverOf(url: string): string {
   return URL.canParse(url) ? new URL(url).host : "";
 }
 
 /**
- * Delay after the n-th failure: n² × 200 ms (spec/rest.md §10), plus or minus a quarter, so that retries are spread.
+ * Returns the delay after the n-th failure: n² × 200 ms, up to five minutes. A jitter of up to 25% either way spreads
+ * the retries.
  */
 export function backoffMs(attempts: number, random: number): number {
   return Math.min(backoffMsMax, attempts * attempts * 200) * (0.75 + random / 2);

@@ -1,3 +1,5 @@
+// Tests which resolver looks up a webhook's host name, and that system lookups run one at a time.
+
 import { Resolver } from "node:dns/promises";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { promisify } from "node:util";

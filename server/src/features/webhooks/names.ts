@@ -1,3 +1,6 @@
+// Resolves the host names of webhooks. Node has only two threads for system lookups, which the server also needs to
+// find the other nodes. A user could block both for seconds with a name whose DNS server does not respond.
+
 import { lookup as getaddrinfo, type LookupAddress, type LookupOptions } from "node:dns";
 import { Resolver } from "node:dns/promises";
 
@@ -9,9 +12,8 @@ export type Lookup = (
 ) => void;
 
 /**
- * Resolves names that tenants have chosen. The process has two threads for lookups of the system, which also find the other
- * nodes, and a name whose server does not answer holds one for seconds. So these lookups run one at a time, and public names
- * go to DNS directly. `allowPrivate`: all names may be in `/etc/hosts` or below a search domain.
+ * Returns a lookup that sends public names directly to DNS, and passes the others to the system one at a time. With
+ * `allowPrivate`, all names go to the system, because they may be in `/etc/hosts` or need a search domain.
  */
 export function tenantsLookup(allowPrivate: boolean, timeoutMs: number, system: Lookup = getaddrinfo): Lookup {
   let last: Promise<unknown> = Promise.resolve();
@@ -24,7 +26,7 @@ export function tenantsLookup(allowPrivate: boolean, timeoutMs: number, system: 
   const inTurn = (name: string, options: Parameters<Lookup>[1]): Promise<LookupAddress[]> => {
     const untilMs = performance.now() + timeoutMs;
     const found = last.then(() => ofSystem(name, options, untilMs));
-    last = found.catch(() => {}); // its caller gets the error
+    last = found.catch(() => {}); // The caller of this lookup gets its error.
     return found;
   };
   return (name, options, done) =>
@@ -34,7 +36,10 @@ export function tenantsLookup(allowPrivate: boolean, timeoutMs: number, system: 
     );
 }
 
-/** Waits for half of the time of an attempt, so that one family without an answer leaves time for the other. */
+/**
+ * Queries DNS for IPv4 and IPv6 addresses. It waits for only half of the attempt's time, so that there is time left to
+ * connect if one query gets no response.
+ */
 async function fromDns(name: string, timeoutMs: number): Promise<LookupAddress[]> {
   const resolver = new Resolver({ timeout: 2000 });
   const late = setTimeout(() => resolver.cancel(), timeoutMs / 2);

@@ -1,4 +1,4 @@
-// The thread of `WebhookSender`.
+// Runs in the thread that `WebhookSender` starts. It sends each request that it receives, and reports the result.
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { WebhookClient } from "./client.js";
 import type { FromThread, SenderOptions, ToThread } from "./sender.js";

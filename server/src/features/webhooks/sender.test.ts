@@ -1,3 +1,5 @@
+// Tests that the webhook sender's thread reports responses, timeouts and its own shutdown.
+
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { ManualClock } from "@corvo/protocol";

@@ -1,8 +1,11 @@
+// Moves outgoing webhook requests to a separate thread. Users choose the endpoint, and its response can be expensive:
+// OpenSSL can need seconds to verify one certificate chain.
+
 import { Worker } from "node:worker_threads";
 import type { Clock } from "@corvo/protocol";
 import type { PostOptions, PostResult } from "./client.js";
 
-/** The compiled file, also if a test runs this module from its source. */
+/** The thread always runs the compiled file, even if a test runs this module from its source. */
 const threadUrl = new URL("../../../dist/features/webhooks/sender-thread.js", import.meta.url);
 
 export type SenderOptions = Pick<PostOptions, "allowPrivate" | "timeoutMs">;
@@ -10,10 +13,7 @@ export type SenderOptions = Pick<PostOptions, "allowPrivate" | "timeoutMs">;
 export type ToThread = [id: number, request?: { url: string; headers: Record<string, string>; body: Uint8Array }];
 export type FromThread = [id: number, result: PostResult];
 
-/**
- * Sends POSTs from a thread, which starts with the first one. Tenants choose the other side, and it chooses what its answer
- * costs: OpenSSL can need seconds for one chain of certificates.
- */
+/** Passes requests to the sender thread and enforces their time limit. The thread starts with the first request. */
 export class WebhookSender {
   private thread: Worker | undefined;
   private readonly waiting = new Map<number, (result: PostResult) => void>();
@@ -25,7 +25,7 @@ export class WebhookSender {
     private readonly options: SenderOptions,
   ) {}
 
-  /** See `WebhookClient.post`. Never rejects. */
+  /** Sends a request through the thread's `WebhookClient`. It never rejects, and reports a failure in its result. */
   async post(url: string, headers: Record<string, string>, body: Uint8Array): Promise<PostResult> {
     if (this.isClosed) return { status: 0, error: "the server is stopping" };
     const copy = new Uint8Array(body);
@@ -43,7 +43,7 @@ export class WebhookSender {
     return new Promise<PostResult>((resolve) => this.waiting.set(id, resolve)).finally(cancelTimer);
   }
 
-  /** Attempts that are under way fail. */
+  /** Stops the thread, which makes all running attempts fail. */
   close(): void {
     this.isClosed = true;
     void this.thread?.terminate();

@@ -1,6 +1,11 @@
+// Signs callbacks and notifications in the way that codeQ clients verify.
+
 import { createHmac } from "node:crypto";
 
-/** Headers of a request to a client of codeQ. The signature covers the time and the body. Without a secret: none. */
+/**
+ * Returns the headers of a request to a codeQ client. If there is a secret, they include a signature of the time and
+ * the body.
+ */
 export function signedHeaders(secret: string, body: Buffer, nowMs: number): Record<string, string> {
   const headers = { "Content-Type": "application/json", "User-Agent": "Corvo-Webhooks" };
   if (secret.trim() === "") return headers;

@@ -1,3 +1,5 @@
+// Tests that webhook signatures match those that the libraries of Standard Webhooks verify.
+
 import { expect, test } from "vitest";
 import { signatureHeaders } from "./sign.js";
 

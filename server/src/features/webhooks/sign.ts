@@ -1,9 +1,15 @@
+// Builds the body and the headers of a webhook delivery. It is signed twice: in `X-Corvo-Signature`, and as the
+// Standard Webhooks specification describes.
+
 import { createHmac, randomBytes } from "node:crypto";
 import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
 import { revealsOthers } from "../events/budget-data.js";
 import { oneLine } from "../events/encode.js";
 
-/** Body of a delivery in Corvo's format: the event as in the stream of events, with its ID. */
+/**
+ * Returns the body of a delivery in Corvo's format. It contains the event as the event stream shows it, plus the
+ * event's ID.
+ */
 export function bodyOf(hook: WebhookRecord, event: WebhookDeliveryRecord, nowMs: number): Buffer {
   const fields: [name: string, json: string][] = [["at_ns", event.atMs === 0 ? "0" : `${event.atMs}000000`]];
   const text = (name: string, value: string): void => {
@@ -27,7 +33,7 @@ export function bodyOf(hook: WebhookRecord, event: WebhookDeliveryRecord, nowMs:
   );
 }
 
-/** Name of a queue within the namespace of the webhook. */
+/** Returns a queue's name without the prefix of the webhook's namespace. */
 export function plainQueue({ namespace }: Pick<WebhookRecord, "namespace">, queue: string): string {
   const prefix = `${namespace}::`;
   return namespace !== "" && queue.startsWith(prefix) ? queue.slice(prefix.length) : queue;
@@ -44,7 +50,7 @@ export function headersOf(hook: WebhookRecord, event: WebhookDeliveryRecord): Re
   };
 }
 
-/** ID and time of a message and, with a secret, its signatures. */
+/** Returns the headers with a message's ID and time, and with its signatures if there is a secret. */
 export function signatureHeaders(secret: string, id: string, body: Buffer, nowMs: number): Record<string, string> {
   const seconds = String(Math.floor(nowMs / 1000));
   const headers: Record<string, string> = { "webhook-id": id, "webhook-timestamp": seconds };
@@ -59,13 +65,16 @@ export function newSecret(bytes: Buffer = randomBytes(24)): string {
   return `whsec_${bytes.toString("base64", 0, 24)}`;
 }
 
-/** Standard Webhooks: the text after `whsec_` is the key in base64. Any other secret is used unchanged. */
+/**
+ * Returns the signing key. As in Standard Webhooks, the text after `whsec_` is the key in Base64. Any other secret is
+ * used unchanged.
+ */
 function standardKey(secret: string): Buffer | string {
   const base64 = /^whsec_([A-Za-z0-9+/_-]+={0,2})$/.exec(secret)?.[1];
   return base64 === undefined ? secret : Buffer.from(base64, "base64");
 }
 
-/** IDs can be any text, but headers cannot. */
+/** Percent-encodes an ID, because it can contain characters that a header cannot. */
 function headerText(text: string): string {
   return encodeURIComponent(text);
 }

@@ -13,6 +13,7 @@ const revisionsMax = 10_000;
 
 const keyOf = (namespace: string, id: string): string => `${namespace || defaultNamespace} ${id}`;
 
+/** Keeps each worker's lease revision, and the requests that wait for it to change. */
 export class LeaseWatches {
   private readonly revisions = new Map<string, number>();
   private readonly waiting = new Map<string, Set<() => void>>();

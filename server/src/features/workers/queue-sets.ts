@@ -11,7 +11,7 @@ import { toRpcError } from "../../util/messages.js";
 type Caller = Parameters<Replica["engine"]["reads"]>[0];
 
 export interface KnownQueueSet {
-  /** It is empty for a set that this node does not know. Such a set selects no queues. */
+  /** The hash of the set's content. It is empty for a set that this node does not know, which selects no queues. */
   readonly id: string;
   readonly selection: QueueSelection;
   /** The first queue that the set names, if any. It decides which namespace an admin's worker belongs to. */
@@ -24,12 +24,13 @@ interface Entry extends KnownQueueSet {
   chargedBytes: number;
 }
 
-/** One namespace can use half of this. */
+/** The memory limit for all queue sets together. One namespace can use half of it. */
 const allBytesMax = 256 * 1024 * 1024;
 /** Each set is charged at least this much, which also bounds the number of sets that a new job is compared with. */
 const setBytes = 64 * 1024;
 const queueBytes = 128;
 
+/** Caches queue sets by a hash of their content, and evicts the least recently used ones when memory is short. */
 export class QueueSets {
   /** The least recently used set comes first. */
   private readonly entries = new Map<string, Entry>();

@@ -1,8 +1,11 @@
+// Enforces an operator's command to a worker to be quiet or to stop. These commands, which the code calls orders, are
+// in the log, so they survive restarts and apply on every node.
+
 import type { WorkerOrder } from "@corvo/engine";
 import type { Command, Replica } from "@corvo/replica";
 import { type FetchingWorker, namespaceOf, type WorkerRegistry } from "./worker-registry.js";
 
-/** A worker with a waiting fetch. */
+/** A worker's fetch that is waiting for a job. */
 interface WaitingFetch {
   namespace: string;
   id: string;
@@ -10,12 +13,11 @@ interface WaitingFetch {
   end(): void;
 }
 
-/** An impossible queue name: a fetch that waits for it gets no job, and is woken when the node stops. */
+/** No queue can have this name, so a fetch that waits for it gets no job, but is still woken when the node stops. */
 const noQueues: readonly string[] = [""];
 
 /**
- * Orders for workers are in the log, so that an acknowledged order survives restarts and applies on every node. This
- * class enforces them: fetches of such a worker wait without getting jobs, and a waiting fetch ends when the order
+ * Keeps jobs from workers that were told to be quiet or to stop, and ends a worker's waiting fetches when its order
  * changes.
  */
 export class WorkerCommands {
@@ -26,14 +28,17 @@ export class WorkerCommands {
     private readonly table: WorkerRegistry,
   ) {}
 
-  /** `namespace`: that of the caller. Empty: `default`, or that of the queues, as in the worker registry. */
+  /**
+   * Returns a worker's current order, or an empty string. If the caller's `namespace` is empty, the worker belongs to
+   * the namespace of its first queue.
+   */
   of(namespace: string, queues: readonly string[], id: string): WorkerOrder {
     return id === "" ? "" : this.replica.engine.workerOrder(namespace || namespaceOf(queues), id);
   }
 
   /**
-   * The queues for which a fetch may wait, and its command. A repeated fetch whose response was lost gets its first
-   * response, whatever orders came since.
+   * Returns the queues that a fetch may wait for, and the command to log. A retried fetch whose response was lost gets
+   * its original response, even if the worker has been told to stop since then.
    */
   allowed(command: Command, queues: readonly string[], id: string): { command: Command; queues: readonly string[] } {
     if (this.of(command.namespace ?? "", queues, id) === "") return { command, queues };
@@ -46,8 +51,8 @@ export class WorkerCommands {
   }
 
   /**
-   * True: the order has changed since `allowed` returned the queues `given`. A fetch that was in the log meanwhile was not
-   * registered, so `changed` has missed it.
+   * Reports whether the worker's order has changed since `allowed` returned the queues `given`. `changed` misses a
+   * fetch that is in the log at that moment, because it is not registered as waiting.
    */
   isOutdated(command: Command, queues: readonly string[], id: string, given: readonly string[]): boolean {
     return (this.of(command.namespace ?? "", queues, id) !== "") !== (given === noQueues);
@@ -65,7 +70,7 @@ export class WorkerCommands {
     };
   }
 
-  /** The order of a worker has changed: its waiting fetches end, and the next ones follow the order. */
+  /** Ends a worker's waiting fetches because its order has changed. Its next fetches follow the new order. */
   changed(namespace: string, id: string): void {
     for (const one of [...this.waiting]) if (one.id === id && one.namespace === namespace) one.end();
   }

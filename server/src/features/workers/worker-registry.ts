@@ -57,7 +57,10 @@ export class WorkerRegistry {
     this.observe(namespace || namespaceOf(facts.queues), facts);
   }
 
-  /** A fetch of this worker waits for jobs. The worker counts as present until the returned function is called. */
+  /**
+   * Records that a worker's fetch is waiting for jobs. The worker counts as present until the returned function is
+   * called.
+   */
   waits(namespace: string, fetching: FetchingWorker): () => void {
     const worker = this.observeFetch(namespace, fetching);
     // A worker with this name may have used a queue set before it was restarted with other handlers.

@@ -8,14 +8,14 @@ import type { Condition } from "./condition-log.js";
 /** Returns the current facts of each shard's Raft group. */
 type Groups = () => readonly GroupFacts[];
 
-/** An election or a reconnection takes less time than this. */
+/** Outages shorter than this are not logged, because an ordinary election or reconnection can take that long. */
 const briefOutageMs = 3000;
 /** How long the other nodes may take to start when a cluster starts or a node joins. */
 const startMs = 30_000;
 /** How long a node that was stopped cleanly may take to come back. */
 const restartMs = 60_000;
 const catchUpMs = 15_000;
-/** Clocks that a time service keeps differ by less. */
+/** A clock that differs by more than this is reported. Synchronized clocks differ by much less. */
 const clockOffsetMsMax = 1000;
 
 const shardsWhere = (groups: readonly GroupFacts[], holds: (group: GroupFacts) => boolean): number[] =>
@@ -126,7 +126,10 @@ export function* differentSettings(differences: readonly SettingDifference[]): G
     };
 }
 
-/** The time of the log follows most clocks, so a wrong one harms only what reads this node's clock, like its log lines. */
+/**
+ * Reports a clock that differs from the other nodes' clocks. Log entries get the time of the majority, so a wrong clock
+ * only affects local things such as this node's log lines.
+ */
 export function* wrongClock(offsetMs: number): Generator<Condition> {
   if (Math.abs(offsetMs) > clockOffsetMsMax)
     yield {

@@ -8,22 +8,33 @@ import { durationText } from "../../util/times.js";
 type Facts = Record<string, unknown>;
 
 export interface Condition {
-  /** The message when it starts. It also identifies the kind of condition, so it contains no names or numbers. */
+  /**
+   * The message that is logged when the condition starts. It also identifies the kind of condition, so it contains no
+   * names or numbers.
+   */
   starts: string;
-  /** The message when it is over, which is logged at the level `info`. */
+  /** The message that is logged when the condition is over, at the level `info`. */
   ends: string;
   level: "warn" | "error";
-  /** What it concerns, such as `{ node: "node-2" }`. Both lines have these fields, and each subject is tracked separately. */
+  /**
+   * What the condition concerns, such as `{ node: "node-2" }`. Both log lines have these fields, and each subject is
+   * tracked separately.
+   */
   subject?: Record<string, string>;
-  /** More fields for the first line, including a `hint` or the `runbook` section. */
+  /** More fields for the line that reports the start, including a `hint` or a link to the `runbook`. */
   facts: Facts;
-  /** More fields for the last line. */
+  /** Returns more fields for the line that reports the end. */
   endFacts?: () => Facts;
-  /** How long it must hold at every check before it is logged. The longest value so far applies. Default: it is logged at once. */
+  /**
+   * How long the condition must hold without a break before it is logged. The longest value so far applies, and the
+   * default is 0.
+   */
   delayMs?: number;
-  /** How long it had already lasted when it was noticed. Default: 0. */
+  /** How long the condition had already lasted when it was noticed. The default is 0. */
   ageMs?: number;
-  /** For a series of events: how long none must occur before it is over. Default: 0. */
+  /**
+   * How long the condition must stay away before it counts as over, which suits a series of events. The default is 0.
+   */
   quietMs?: number;
   /** Why this node cannot tell any more whether the condition holds. Returns undefined while it can. */
   whyUnknown?: () => string | undefined;
@@ -33,7 +44,7 @@ interface Tracked {
   condition: Condition;
   noticedMs: number;
   sinceMs: number;
-  /** The first check at which it no longer held. Undefined: it held at the latest check. */
+  /** The time of the first check at which the condition no longer held. It is undefined while the condition holds. */
   goneMs?: number;
   isLogged: boolean;
   isFlapping: boolean;
@@ -44,6 +55,7 @@ const flappingMs = 60_000;
 /** The number of conditions of one kind that are tracked at the same time. */
 const subjectsMax = 20;
 
+/** Tracks which conditions hold, and logs the start and the end of each one. */
 export class ConditionLog {
   private readonly tracked = new Map<string, Tracked>();
   /** When each condition was logged as over, for those that would count as flapping if they returned now. */

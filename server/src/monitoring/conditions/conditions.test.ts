@@ -1,3 +1,5 @@
+// Tests when the start and the end of a condition are logged, in general and for the conditions of a cluster.
+
 import { expect, it } from "vitest";
 import { conditionLog } from "../../../test/condition-log.js";
 import type { GroupFacts, NodeInGroup } from "../../cluster/group-facts.js";

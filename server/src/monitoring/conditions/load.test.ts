@@ -1,3 +1,5 @@
+// Tests the log lines of a node that is overloaded or late with its timers.
+
 import { expect, it } from "vitest";
 import { conditionLog } from "../../../test/condition-log.js";
 import { watchLoad } from "./load.js";

@@ -10,7 +10,7 @@ interface Observed {
   view: Pick<View, "overflows" | "lag"> | undefined;
 }
 
-/** Due work that is later than this is reported. */
+/** Expired leases and scheduled jobs are reported when they are overdue by more than this. */
 const lateMs = 5000;
 const quietMs = 10_000;
 

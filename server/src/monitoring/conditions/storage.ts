@@ -95,7 +95,7 @@ export function* memory({ shards, options, namespaces }: Observed): Generator<Co
     const refusal = shards[shard].replica.rejectsNewWork(namespace);
     return refusal?.reason === "MEMORY_FULL" ? refusal.message : "";
   };
-  // A full disk is the first reason for a rejection, and hides this one.
+  // A full disk takes precedence as the reason for rejecting jobs, and so hides whether memory is full.
   const whyUnknown = () => (shards.some(({ isDiskFull }) => isDiskFull) ? "the disk is full" : undefined);
   const causes = shards.map(({ number }) => whyFull(number)).join("");
   if (causes !== "")

@@ -18,7 +18,10 @@ export interface QueueWatchDeps extends Pick<RpcDeps, "replica" | "clock" | "log
 const queuesPerCheck = 500;
 /** After a start or a change of the leader, workers need a moment to reconnect. */
 const reconnectMs = 15_000;
-/** A crashing job returns after its lease and its back-off, which together usually take less than this. */
+/**
+ * A queue's leases count as no longer expiring after this time. A job that crashes its worker usually runs again
+ * sooner.
+ */
 const crashQuietMs = 5 * 60_000;
 const deathsPerMinuteMax = 10;
 const runbook = "docs/operations/troubleshooting.md#workers-are-crashing";

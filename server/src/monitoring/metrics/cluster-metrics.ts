@@ -1,3 +1,5 @@
+// Registers the metrics of the cluster, its nodes and its shards.
+
 import { Counter, Gauge, type Registry } from "prom-client";
 import { damagedGauge, divergedGauge } from "../../cluster/damage.js";
 import { isReachable } from "../../cluster/group-facts.js";
@@ -9,7 +11,7 @@ import type { MetricsDeps } from "./metrics.js";
 
 const namespacesPerShardMax = 500;
 
-/** Metrics of the cluster as this node sees it. Values are read when metrics are scraped. */
+/** Registers the metrics of the cluster as this node sees it. Their values are read when they are scraped. */
 export function clusterMetrics(registry: Registry, membership: Membership, deps: Parameters<typeof nodeRows>[0]): void {
   const gauge = (name: string, help: string, read: () => number): void => {
     const collect = function (this: Gauge): void {
@@ -37,7 +39,7 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
     "Number of nodes that this node has heard from in the last 2 seconds, including itself.",
     () => rows().filter(({ reachable }) => reachable).length,
   );
-  // A node that has diverged serves only this gauge, with the value 1.
+  // This gauge is always 0 here. A node whose state has diverged serves no other metric, and reports it as 1.
   gauge(divergedGauge.name, divergedGauge.help, () => 0);
   gauge(damagedGauge.name, damagedGauge.help, () =>
     Number(rows().some(({ self, role }) => self && role === "Rejoining")),
@@ -121,7 +123,7 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
   });
 }
 
-/** For a server with several shards, also without other nodes. */
+/** Registers the metrics of a server with several shards, whether or not it is part of a cluster. */
 export function shardMetrics(registry: Registry, { shards, shardLoads, namespaces }: MetricsDeps): void {
   const gauge = (name: string, help: string, read: () => readonly number[]): void => {
     const collect = function (this: Gauge): void {

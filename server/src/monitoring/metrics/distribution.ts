@@ -1,6 +1,9 @@
+// Provides histograms that are cheap enough for the hot path. The histogram of prom-client looks up its labels for
+// every observation, and creates objects for its buckets.
+
 import type { Metric, Registry } from "prom-client";
 
-/** A histogram in a typed array: an observation takes a few comparisons and two additions. */
+/** Counts observations in the buckets of a typed array, which takes a few comparisons and additions each. */
 export class Distribution {
   private readonly counts: Float64Array;
   private sum = 0;
@@ -24,7 +27,10 @@ export class Distribution {
   }
 }
 
-/** One histogram with its labels. `counts` has one more bucket than `bounds`; they are not cumulative. */
+/**
+ * One histogram with its labels. `counts` is not cumulative, and has one more bucket than `bounds` for the largest
+ * values.
+ */
 export interface Sample {
   labels: Record<string, string>;
   bounds: readonly number[];
@@ -32,10 +38,7 @@ export interface Sample {
   sum: number;
 }
 
-/**
- * Registers a histogram that is read when metrics are scraped. That of prom-client creates objects per bucket and looks
- * up labels for every observation.
- */
+/** Registers a histogram whose values come from `read` when it is scraped. */
 export function register(registry: Registry, name: string, help: string, read: () => readonly Sample[]): void {
   const metric = {
     name,

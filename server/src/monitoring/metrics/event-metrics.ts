@@ -1,9 +1,11 @@
+// Registers the metrics of event streams and webhook deliveries. Their values are read when they are scraped.
+
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { HubCounters } from "../../features/events/event-hub.js";
 import type { DelivererCounters } from "../../features/webhooks/deliverer.js";
 import { sumOver } from "../../shards/shard.js";
 
-/** Metrics of events and webhooks. Values are read when metrics are scraped. */
+/** Sums the counters of all shards, each of which has one event hub and one webhook deliverer. */
 export function eventMetrics(
   registry: Registry,
   hubs: readonly HubCounters[],

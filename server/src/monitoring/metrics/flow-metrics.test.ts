@@ -1,3 +1,5 @@
+// Tests that the metrics of limits have a bounded number of labels.
+
 import { Registry } from "prom-client";
 import { expect, test } from "vitest";
 import { flowMetrics } from "./flow-metrics.js";

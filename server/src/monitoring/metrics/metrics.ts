@@ -1,3 +1,6 @@
+// Assembles the Prometheus metrics that `/metrics` serves. Almost all values are read from existing counters during a
+// scrape, so the hot path only records each log entry and each HTTP request.
+
 import { jobSecondsBuckets } from "@corvo/engine";
 import type { Replica } from "@corvo/replica";
 import { syncMsBuckets } from "@corvo/storage";
@@ -23,7 +26,7 @@ function totalOf({ shards }: MetricsDeps, read: (replica: Replica) => number): (
   return () => sumOver(shards, ({ replica }) => read(replica));
 }
 
-/** Metrics of one HTTP method and route. */
+/** The error count and the durations of the requests with one HTTP method and route. */
 interface RouteSeries {
   method: string;
   route: string;
@@ -42,16 +45,13 @@ function atScrape(series: Gauge | Counter, run: () => void): void {
   (series as unknown as { collect: () => void }).collect = run;
 }
 
-/** Excludes what was counted during replay. */
+/** Returns a counter that starts at 0 now, which leaves out what was counted while the log was replayed. */
 function sinceNow(read: () => number): () => number {
   const before = read();
   return () => read() - before;
 }
 
-/**
- * Prometheus metrics with the names of spec/metrics.md. Almost all values are read from existing counters when metrics
- * are scraped, so the hot path has one observation per log entry and one per HTTP request.
- */
+/** Owns a node's metrics registry. The rest of the server reports requests and log entries through its methods. */
 export class Metrics {
   readonly registry = new Registry();
   private readonly queueTime = new Distribution(commitSeconds);
@@ -61,7 +61,7 @@ export class Metrics {
   private failedConnections = 0;
   private readonly abuse = new Map<string, number>();
   private readonly rejected = new Map<string, { method: string; count: number }>();
-  /** By HTTP method, then by route. */
+  /** The request metrics by HTTP method, and then by route. */
   private readonly series = new Map<string, Map<string, RouteSeries>>();
   readonly node: NodeMetrics;
   readonly unknownInput = new Counter({
@@ -70,7 +70,7 @@ export class Metrics {
     labelNames: ["method", "route"],
     registers: [this.registry],
   });
-  /** Calls that the leader answered for this node, or did not. */
+  /** Counts the requests that this node has forwarded to the leader, by their outcome. */
   readonly forwarded = new Counter({
     name: "corvo_forwarded_calls_total",
     help: "Requests forwarded to the leader, by outcome. The outcome 'repeated' means that a request was sent again after a leader change.",
@@ -178,22 +178,25 @@ export class Metrics {
     this.applyTime.add(applyMs / 1000);
   }
 
-  /** An HTTP request that is not RPC has started (1) or ended (-1). */
+  /** Records that an HTTP request other than an RPC has started (1) or ended (-1). */
   inProgress(change: 1 | -1): void {
     this.inFlight += change;
   }
 
-  /** An exception closed a connection. */
+  /** Records that an internal error has closed a connection. */
   connectionFailed(): void {
     this.failedConnections++;
   }
 
-  /** Connections or streams were closed because of abuse. */
+  /** Records that a connection or stream was closed because its client exceeded a protocol limit. */
   abused(why: string): void {
     this.abuse.set(why, (this.abuse.get(why) ?? 0) + 1);
   }
 
-  /** `route`: a template or the path of a method, never a raw URL. */
+  /**
+   * Records a finished HTTP request. `route` must be a route template or an RPC path, because raw URLs would create
+   * unbounded labels.
+   */
   requestEnded(method: string, route: string, status: number, ms: number): void {
     let series = this.series.get(method)?.get(route);
     if (!series) {
@@ -206,7 +209,7 @@ export class Metrics {
     series.seconds.add(ms / 1000);
   }
 
-  /** The rate limiter rejected a call. `route`: the path of the method. */
+  /** Records that the rate limiter has rejected a request. `route` is the path of its RPC method. */
   throttled(method: string, route: string): void {
     const one = this.rejected.get(route);
     if (one) one.count++;
@@ -221,7 +224,7 @@ export class Metrics {
     for (const routes of this.series.values()) yield* routes.values();
   }
 
-  /** Requests by HTTP method and route template, which are few. */
+  /** Registers the request metrics, whose labels are the HTTP method and the route template. */
   private httpSeries(): void {
     const byRoute = (name: string, help: string, fill: (series: Counter) => void): void => {
       const series = new Counter({ name, help, labelNames: ["method", "route"], registers: [this.registry] });
@@ -394,7 +397,7 @@ export class Metrics {
     );
   }
 
-  /** Log, archive and read view, from existing counters. */
+  /** Registers the metrics of the log, the archive and the search index. */
   private storageSeries({ shards }: MetricsDeps, gauge: ReadSeries, counter: ReadSeries): void {
     const sumOf = (read: (facts: ShardFacts) => number): number => sumOver(shards, (one) => read(one.facts()));
     register(
@@ -430,7 +433,7 @@ export class Metrics {
     );
   }
 
-  /** Waiting and running times of jobs, and problems with leases. */
+  /** Registers the metrics of how long jobs wait and run, and of expired leases and outdated fencing tokens. */
   private jobSeries(source: MetricsDeps, counter: ReadSeries): void {
     const engines = source.shards.map(({ replica }) => replica.engine);
     for (const { measured } of engines) measured.reset();
@@ -505,7 +508,7 @@ export class Metrics {
   }
 }
 
-/** Counters of all lifecycle streams, for metrics. */
+/** The counters that all lifecycle streams update, and that the metrics read. */
 export interface StreamCounters {
   open: number;
   opened: number;

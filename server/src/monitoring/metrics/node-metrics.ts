@@ -1,3 +1,5 @@
+// Registers the metrics of this node's process, event loop, disk and scheduler.
+
 import { statfs } from "node:fs/promises";
 import { constants, monitorEventLoopDelay, PerformanceObserver } from "node:perf_hooks";
 import type { Clock } from "@corvo/protocol";
@@ -6,7 +8,7 @@ import { Counter, Gauge, type Metric, type Registry } from "prom-client";
 import { sumOver } from "../../shards/shard.js";
 import type { Wait } from "../profiling/pprof-waits.js";
 
-/** Resolution of the measured event loop delay: 50 timers per second. Stalls that last longer are always seen. */
+/** The event loop's delay is sampled at this interval, so a longer stall is always noticed. */
 const loopResolutionMs = 20;
 const loopQuantiles = [0.5, 0.9, 0.99, 1];
 const delaySeconds = (ns: number): number => Math.max(0, ns / 1e9 - loopResolutionMs / 1000);
@@ -18,13 +20,13 @@ const gcKinds = {
   [constants.NODE_PERFORMANCE_GC_WEAKCB]: "garbage collection: weak references",
 };
 
-/** Metrics of the process, its event loop, its disk and the scheduler. */
+/** Observes garbage collections and the event loop's delay until it is closed, for metrics and for profiles. */
 export class NodeMetrics {
   private gcPauseSeconds = 0;
   private readonly gcPauses = new Map<number, Wait>(
     Object.entries(gcKinds).map(([kind, cause]) => [Number(kind), { cause, count: 0, seconds: 0 }]),
   );
-  /** Values at the last scrape. */
+  /** The event loop's total delay up to the last scrape, which resets the histogram in `loop`. */
   private loopBefore = { count: 0, seconds: 0 };
   private readonly gc: PerformanceObserver;
   private readonly loop = monitorEventLoopDelay({ resolution: loopResolutionMs });
@@ -58,7 +60,7 @@ export class NodeMetrics {
     this.loop.disable();
   }
 
-  /** What has delayed the event loop since the start. */
+  /** Returns the event loop's delays and the garbage collection pauses since the server started. */
   waits(): { loop: readonly Wait[]; gc: readonly Wait[] } {
     return { loop: [{ cause: "delay of the event loop", ...this.loopDelay() }], gc: [...this.gcPauses.values()] };
   }
@@ -174,7 +176,10 @@ export class NodeMetrics {
     }
   }
 
-  /** A summary with the quantiles since the last scrape. That of prom-client would need every observation. */
+  /**
+   * Registers a summary of the event loop's delay since the last scrape. It is built by hand, because prom-client's
+   * summary needs every observation.
+   */
   private loopSeries(): void {
     const name = "corvo_event_loop_delay_seconds";
     const help = "Event loop delay in seconds, as quantiles since the last scrape. Quantile 1 is the maximum.";

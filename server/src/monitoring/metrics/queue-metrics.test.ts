@@ -1,3 +1,5 @@
+// Tests that the metrics of very many queues and workers are complete, and do not block the event loop.
+
 import { type MeasuredQueue, type QueueRecord, QueueTotals, type WorkerRecord } from "@corvo/engine";
 import { expect, test } from "vitest";
 import { type MeasuredShard, queueMetrics } from "./queue-metrics.js";

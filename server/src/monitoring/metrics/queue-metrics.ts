@@ -96,7 +96,7 @@ const summed = [...states, "suspended", "unfinishedBytes", "finishedBytes"] as c
 type JobCounts = Record<(typeof summed)[number], number>;
 const noJobs = (): JobCounts => Object.fromEntries(summed.map((field) => [field, 0])) as JobCounts;
 
-/** For `corvo_workers_active`. */
+/** A worker counts in `corvo_workers_active` for this long after its last heartbeat. */
 const activeMs = 300_000;
 /** A worker without jobs counts for its queues for this long after its last request. */
 const presentMs = 60_000;
@@ -160,7 +160,7 @@ export async function queueMetrics(shards: readonly MeasuredShard[], clockMs: nu
     const addLeadersGauges = (queue: string, measured: MeasuredQueue): void => {
       const { record, readySinceMs, askedMs } = measured;
       const { count = 0, slots = 0 } = workers.byQueue.get(record.name) ?? {};
-      // Workers need not send an ID. All that do not count as one.
+      // Workers need not send an ID. If a queue has only such workers, they are reported as one worker.
       const isServed = record.active > 0 || waiters.has(record.name) || askedMs > nowMs - presentMs;
       page.add("corvo_queue_latency_seconds", queue, secondsSince(readySinceMs));
       page.add("corvo_queue_paused", queue, Number(record.paused));

@@ -1,3 +1,5 @@
+// Tests that the label `step` has a bounded number of values, however many step names there are.
+
 import type { StepGroup } from "@corvo/engine";
 import { WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { expect, test } from "vitest";

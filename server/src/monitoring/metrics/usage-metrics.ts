@@ -1,17 +1,19 @@
+// Registers the metrics of agent jobs and budgets. Their values are read when they are scraped.
+
 import type { BudgetRecord, Reads } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
 import { Counter, Gauge, type Registry } from "prom-client";
 import { sumOver } from "../../shards/shard.js";
 
-/** Maximum number of budgets with their own metrics, so that a scrape stays small. */
+/** At most this many budgets have their own series, so that a scrape stays small. */
 const budgetLabelsMax = 500;
 
-/** Budgets of the whole server have no namespace. */
+/** Returns a budget's labels. A server-wide budget has no `namespace` label. */
 function labelsOf({ scope, target, namespace }: BudgetRecord): Record<string, string> {
   return namespace === "" ? { scope, target } : { scope, target, namespace };
 }
 
-/** Metrics of agent jobs and costs. Values are read when metrics are scraped. */
+/** The counters leave out the events that were replayed from the log before this call. */
 export function moneyMetrics(registry: Registry, engines: readonly Reads[], clock: Clock): void {
   const eventsOf = (type: Parameters<Reads["eventsOf"]>[0]): number => sumOver(engines, (one) => one.eventsOf(type));
   const budgets = () => engines.flatMap((engine) => engine.budgets(clock.nowMs())).slice(0, budgetLabelsMax);

@@ -1,3 +1,5 @@
+// Provides the closest Node.js equivalents of Go's goroutine, block and mutex profiles under `/debug/pprof/`.
+
 import { PprofBuilder } from "./pprof.js";
 
 /** How often the main thread waited for something since the start, and how long in total. */
@@ -7,15 +9,17 @@ export interface Wait {
   seconds: number;
 }
 
-/** A page below `/debug/pprof/`: text if `debug` is set or there is no profile. */
+/**
+ * A page under `/debug/pprof/`. Its text is served if the request sets `debug`, or if the page has no binary profile.
+ */
 export interface PprofPage {
   text: string;
   profile?(): Promise<Uint8Array>;
 }
 
 /**
- * Replaces the goroutine profile: resources that keep the event loop active or waiting (sockets, timers, threads), by
- * type.
+ * Stands in for Go's goroutine profile. It counts the resources that keep the event loop alive, such as sockets and
+ * timers, by type.
  */
 export function goroutines(): PprofPage {
   const counts = new Map<string, number>();
@@ -32,7 +36,7 @@ export function goroutines(): PprofPage {
   };
 }
 
-/** Replaces the profiles of blocked goroutines and locks: what has delayed the event loop. */
+/** Stands in for Go's block and mutex profiles. It lists what has delayed the event loop. */
 export function waits(name: string, found: readonly Wait[]): PprofPage {
   return {
     text: `${name} profile since the start of the process\n${found.map(({ cause, count, seconds }) => `${count} times, ${seconds.toFixed(3)} s: ${cause}\n`).join("")}`,

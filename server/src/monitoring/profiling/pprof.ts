@@ -1,3 +1,5 @@
+// Encodes profiles in the pprof format, so that operators can read them with the usual tools.
+
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { gzip } from "node:zlib";
@@ -16,7 +18,7 @@ export class PprofBuilder {
   private readonly profile: Profile;
   private readonly locations = new Map<string, number>();
 
-  /** `types`: name and unit of each value of a sample. The last one is shown by default. */
+  /** `types` has the name and the unit of each value in a sample. Viewers show the last one by default. */
   constructor(types: readonly (readonly [name: string, unit: string])[]) {
     const sampleType = types.map(([name, unit]) => ({
       type: this.strings.dedup(name),
@@ -25,7 +27,7 @@ export class PprofBuilder {
     this.profile = new Profile({ stringTable: this.strings, sampleType, timeNanos: BigInt(Date.now()) * 1_000_000n });
   }
 
-  /** `stack`: starts with the innermost function. */
+  /** Adds a sample. Its stack starts with the innermost function. */
   add(stack: readonly Frame[], values: readonly number[]): void {
     this.profile.sample.push(
       new Sample({ locationId: stack.map((frame) => this.locationOf(frame)), value: values.map(Math.round) }),

@@ -1,3 +1,6 @@
+// Records CPU and heap profiles of the running server through V8's inspector. Only one profile is recorded at a time,
+// for at most a minute.
+
 import { type HeapProfiler, type Profiler, Session } from "node:inspector";
 import { getHeapSnapshot } from "node:v8";
 import { rejected } from "@corvo/transport";
@@ -10,7 +13,7 @@ const secondsMax = 60;
 /** Calls `run` when the caller has disconnected, or has lost access. */
 type OnDisconnect = (run: () => void) => void;
 
-/** Records a profile as JSON for Chrome's developer tools. One at a time, at most a minute. */
+/** Records a CPU profile, a heap profile or a heap snapshot, as JSON for Chrome's developer tools. */
 export async function* captureProfile(kind: string, seconds: number, gone: OnDisconnect): AsyncGenerator<Uint8Array> {
   const wanted = kind === "" ? "cpu" : kind;
   if (wanted !== "cpu" && wanted !== "heap" && wanted !== "snapshot") {
@@ -31,7 +34,7 @@ export async function* captureProfile(kind: string, seconds: number, gone: OnDis
   }
 }
 
-/** `/debug/pprof/profile`: processor time of the main thread by function, without idle time. */
+/** Serves `/debug/pprof/profile`, which shows the main thread's CPU time by function, without idle time. */
 export async function* pprofCpu(seconds: number, gone: OnDisconnect): AsyncGenerator<Uint8Array> {
   const durationMs = durationOf(seconds, 30);
   const leave = gate.enter();
@@ -44,8 +47,8 @@ export async function* pprofCpu(seconds: number, gone: OnDisconnect): AsyncGener
 }
 
 /**
- * `/debug/pprof/heap`: memory in use. Memory that is allocated during the recording is assigned to its functions; V8
- * does not know those of older objects.
+ * Serves `/debug/pprof/heap`, which shows the memory in use. Only what is allocated during the recording is attributed
+ * to functions, because V8 does not know where older objects came from.
  */
 export async function* pprofHeap(seconds: number, gone: OnDisconnect): AsyncGenerator<Uint8Array> {
   const durationMs = durationOf(seconds, 2);
@@ -77,7 +80,7 @@ function cpuAsPprof({ nodes, samples = [], timeDeltas = [] }: Profiler.Profile):
   for (const [i, id] of samples.entries()) {
     const one = spent.get(id) ?? { count: 0, us: 0 };
     one.count++;
-    one.us += Math.max(0, timeDeltas[i + 1] ?? 0); // until the next sample
+    one.us += Math.max(0, timeDeltas[i + 1] ?? 0); // A sample lasts until the next one.
     spent.set(id, one);
   }
   for (const node of nodes) {
