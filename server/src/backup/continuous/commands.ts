@@ -1,4 +1,4 @@
-// Implements `corvo backups`, `corvo restore` and `corvo verify` for a continuous backup. They only read the bucket.
+// Implements `corvo backup list`, `corvo restore` and `corvo verify` for a continuous backup. They only read the bucket.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -54,7 +54,7 @@ export async function restoreFromBucket(options: BucketOptions, request: BucketR
   request.signal?.addEventListener("abort", () => bucket.close());
   const restore = async (root: string): Promise<RestoredTimeline> => {
     const { timeline: number, cluster } = request;
-    const listHint = `list the timelines with corvo backups ${bucket.url}`;
+    const listHint = `list the timelines with corvo backup list ${bucket.url}`;
     if (number !== undefined && !(await timelineNumbers(bucket)).includes(number))
       throw new BackupError(`the backup has no timeline ${number}`, listHint);
     const all = number === undefined ? await readTimelines(bucket) : [await readTimeline(bucket, number)];

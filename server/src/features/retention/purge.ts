@@ -1,4 +1,4 @@
-// Implements `corvo purge`, which deletes the finished jobs of all shards. Each shard's leader executes its own part.
+// Implements `corvo job purge`, which deletes the finished jobs of all shards. Each shard's leader executes its own part.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
