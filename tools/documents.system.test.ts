@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
@@ -22,4 +22,19 @@ it("the files in the root that are linted are named", () => {
   const { includes } = JSON.parse(readFileSync("biome.json", "utf8")).files as { includes: string[] };
   const inRoot = includes.filter((pattern) => !pattern.includes("/") && !pattern.startsWith("!"));
   expect(inRoot.filter((pattern) => pattern.startsWith("*"))).toEqual([]);
+});
+
+// A reader cannot follow a reference to a document outside the repository, so state the rule itself. RFCs are public.
+it("nothing cites a document that is not in the repository", () => {
+  const citations = [
+    String.raw`(?<![\w./-])(spec|design)/[\w-]+\.md`,
+    String.raw`^(?!.*\b(RFC|\d{4}) ).*§`,
+    String.raw`\b(of|in|from) the spec(ification)?\b`,
+    String.raw`\b[Ii]ssue #?\d`,
+    String.raw`\b[JF]\d{1,2}(: |\))`,
+  ];
+  const paths = [".", ":!tools/documents.system.test.ts"];
+  const patterns = citations.flatMap((pattern) => ["-e", pattern]);
+  const { stdout, stderr } = spawnSync("git", ["grep", "-nIP", ...patterns, "--", ...paths], { encoding: "utf8" });
+  expect(stdout + stderr).toBe("");
 });

@@ -2,9 +2,9 @@ import type { Surroundings } from "../../packages/cli/test/support/run-cli.js";
 import type { Values, World } from "../rest/row.js";
 import type { Shape } from "../rest/shape.js";
 
-/** A row of the specification of the command line, with the commands that test it. */
+/** One CLI command, with the invocations that test it. */
 export interface CliRow {
-  /** As in the specification: `budget set <scope> <target>`. */
+  /** The command's synopsis, such as `budget set <scope> <target>`. */
   command: string;
   cases: readonly CliCase[];
 }

@@ -153,7 +153,7 @@ function table(sections: readonly { title: string; ran: readonly Ran[] }[]): str
   const lines = [
     "# What every command does",
     "",
-    "Made by `conformance/cli/status.system.test.ts` against a live server, and compared by `npm run test:system`; not written by hand. The rows, taken from the specification,",
+    "Made by `conformance/cli/status.system.test.ts` against a live server, and compared by `npm run test:system`; not written by hand. The rows and their expected results",
     "are in `conformance/cli/rows*.ts`. Anew: `UPDATE_STATUS=1 npx vitest run conformance/cli/status`. Exit codes: `corvo --help`.",
     "",
     `${whole.length} of ${rows.length} rows do as specified in all of their ${all.length} lines.`,

@@ -1,16 +1,17 @@
 import type { Reader } from "./reader.js";
 
 /**
- * A line of a guide: a command, a request, a flag with its default, a metric, a log message, a state, or a statement.
+ * One thing that users of Corvo 0.3 rely on: a command, a request, a flag with its default, a metric, a log message, a
+ * state, or a statement.
  */
 export interface GuideLine {
-  /** Literally as in the guide, with placeholders. */
+  /** The exact text, with placeholders. */
   text: string;
-  /** What the guide says about it, in other words. */
+  /** What a user of Corvo 0.3 expects of it. */
   says: string;
-  /** Does what the guide says, and throws if the result differs. */
+  /** Tries it out, and throws if the result differs from `says`. */
   check: Check;
-  /** Why Corvo deliberately differs from the guide. The check shows what it does instead. */
+  /** Why Corvo deliberately differs from that expectation. The check shows what it does instead. */
   ours?: string;
   /** What the check leaves out, for the status table. */
   note?: string;
@@ -19,7 +20,7 @@ export interface GuideLine {
 export type Check = (reader: Reader, text: string) => Promise<unknown>;
 
 export interface GuideSection {
-  guide: "usage.md" | "first-release-plan.md" | "runbook.md" | "operating.md";
+  guide: "Usage" | "Core behaviour" | "Troubleshooting" | "Operations";
   title: string;
   lines: readonly GuideLine[];
 }
@@ -32,5 +33,5 @@ export const ours = (ours: string, text: string, says: string, check: Check): Gu
   ours,
 });
 
-/** Marks lines whose check does less than the guide describes, at least in an ordinary run. */
+/** Marks lines whose check covers less than the line says, at least in an ordinary run. */
 export const noted = (note: string, ...lines: GuideLine[]): GuideLine[] => lines.map((line) => ({ ...line, note }));

@@ -12,7 +12,7 @@ import { usageHttp } from "./rows/usage-http.js";
 import { usageJobs } from "./rows/usage-jobs.js";
 import { usageServer } from "./rows/usage-server.js";
 
-/** All lines of the users' guides. */
+/** Everything that users of Corvo 0.3 rely on, by topic. */
 export const sections: readonly GuideSection[] = [
   ...[usageServer, usageCli, usageHttp, usageJobs, usageBench].flat(),
   ...[planStore, planSearch, planHttp].flat(),

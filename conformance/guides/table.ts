@@ -7,9 +7,9 @@ export function guidesStatus(sections: readonly GuideSection[]): string {
   const lines = sections.flatMap((section) => section.lines);
   const differ = lines.filter(({ ours }) => ours !== undefined).length;
   const text = [
-    "# What the users' guides promise",
+    "# What users of Corvo 0.3 rely on",
     "",
-    "The tests in `conformance/guides` check every line of the four guides (usage, first release plan, runbook, operating). An ordinary run runs most",
+    "The tests in `conformance/guides` check every command, request, flag, metric and log message that is listed here. An ordinary run runs most",
     "commands and servers inside the test's process, where a server has a search index only if its line needs one. `npm run prove` runs them as",
     "real processes. Where a check does less than its line, the last column says so.",
     "To generate this file again, run `UPDATE_STATUS=1 npx vitest run conformance/guides/table.test.ts`.",
@@ -20,7 +20,7 @@ export function guidesStatus(sections: readonly GuideSection[]): string {
   for (const section of sections) {
     if (section.guide !== guide) text.push("", `## ${section.guide}`);
     guide = section.guide;
-    text.push("", `### ${section.title}`, "", "| line | what the guide says | |", "|---|---|---|");
+    text.push("", `### ${section.title}`, "", "| line | what users expect | |", "|---|---|---|");
     for (const line of section.lines) text.push(`| ${code(line.text)} | ${cell(line.says)} | ${cell(verdict(line))} |`);
   }
   return `${text.join("\n")}\n`;

@@ -2,10 +2,10 @@ import type { TestServer } from "../../server/test/harness.js";
 import type { Rest } from "../../server/test/rest.js";
 import type { Shape } from "./shape.js";
 
-/** A row of the tables in the specification of REST (§6), with its test cases. */
+/** One REST route, with its test cases. */
 export interface Row {
   method: string;
-  /** As in the specification, below /api/v1 unless it starts with a slash: `/jobs/{id}`. */
+  /** The route's template, such as `/jobs/{id}`. It is relative to /api/v1 unless it starts with two slashes. */
   path: string;
   /** Planned for later: it may be missing, and the reason is shown. */
   later?: string;

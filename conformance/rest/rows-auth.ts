@@ -40,7 +40,7 @@ const guarded = (row: Row): Row => ({
   cases: row.cases.map((each): Case => ({ headers: admin, ...each, on: "guarded" })),
 });
 
-/** §6.6, and the errors of §2. */
+/** The routes for keys, roles, namespaces and the audit log, and the errors of authentication. */
 export const authRows: readonly Row[] = (
   [
     {
@@ -318,7 +318,7 @@ export const authRows: readonly Row[] = (
   ] as Row[]
 ).map(guarded);
 
-/** The last line of §6.6: these never worked in Corvo v0.3. */
+/** These routes never worked in Corvo 0.3. */
 export const orgRows: readonly Row[] = [
   { method: "GET", path: "/org", cases: [{ what: "does not exist", status: 404, answers: "404 page not found" }] },
 ];

@@ -8,7 +8,7 @@ async function aBulkTask(world: World) {
   return { queue, task: String(json?.bulk_operation_id ?? "bulk_missing") };
 }
 
-/** §6.2 and §8: one action on many jobs. */
+/** The routes that apply one action to many jobs. */
 export const bulkRows: readonly Row[] = [
   {
     method: "POST",

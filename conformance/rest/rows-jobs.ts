@@ -66,7 +66,7 @@ const verb = (
   ],
 });
 
-/** §6.2, with §7 and §8. */
+/** The routes that read, search and manage jobs. */
 export const jobRows: readonly Row[] = [
   {
     method: "GET",

@@ -32,7 +32,7 @@ const aWebhook = async (world: World) => {
   return { hook: String(json?.id ?? "missing") };
 };
 
-/** §6.5 */
+/** The routes for budgets, approval policies and webhooks. */
 export const moneyRows: readonly Row[] = [
   {
     method: "GET",

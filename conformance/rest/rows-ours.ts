@@ -23,7 +23,7 @@ const aFailure = async (world: World) => {
   return { queue, id };
 };
 
-/** Not in Corvo v0.3: calls of newer clients (§11) and new methods. */
+/** The routes that Corvo 0.3 did not have. */
 export const oursRows: readonly Row[] = [
   { method: "GET", path: "//livez", cases: [{ what: "alive", status: 200, answers: { status: "ok" } }] },
   { method: "GET", path: "//readyz", cases: [{ what: "ready", status: 200, answers: { status: "ok" } }] },

@@ -5,7 +5,7 @@ import { absent, jobId, text } from "./shape.js";
 const enqueued = { job_id: jobId, status: "pending", unique_existing: false };
 const tooLarge = "x".repeat(262_144);
 
-/** §6.1: what adds jobs, with the limits of jobs.md §2.6. */
+/** The routes that enqueue jobs, and their limits. */
 export const producerRows: readonly Row[] = [
   {
     method: "POST",

@@ -8,7 +8,7 @@ const verb = (name: string, status: string): Row => ({
   cases: [{ what: "done", given: aQueue, at: `/queues/{queue}/${name}`, status: 200, answers: { status } }],
 });
 
-/** §6.3 */
+/** The routes that read and manage queues. */
 export const queueRows: readonly Row[] = [
   {
     method: "GET",

@@ -17,7 +17,7 @@ const withUsage = async (world: World) => {
   return values;
 };
 
-/** §6.4 and §9. */
+/** The routes for the server and the cluster as a whole. */
 export const systemRows: readonly Row[] = [
   {
     method: "GET",

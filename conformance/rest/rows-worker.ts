@@ -2,7 +2,7 @@ import { aChainJob, aFetchedJob, aJob, anAgentJob, aQueue, ghost, invalid, unrea
 import type { Row } from "./row.js";
 import { absent, int, time } from "./shape.js";
 
-/** §6.1: what workers call. */
+/** The routes that workers call. */
 export const workerRows: readonly Row[] = [
   {
     method: "POST",

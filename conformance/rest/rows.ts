@@ -11,7 +11,7 @@ import { stepRows } from "./rows-steps.js";
 import { clockRows, systemRows } from "./rows-system.js";
 import { workerRows } from "./rows-worker.js";
 
-/** The tables of the specification of REST, by section. */
+/** All REST routes, grouped into the sections of STATUS.md. */
 export const sections: readonly { title: string; rows: readonly Row[] }[] = [
   { title: "Producer and worker", rows: [...producerRows, ...workerRows] },
   { title: "Jobs", rows: [...jobRows, ...bulkRows] },

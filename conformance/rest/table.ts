@@ -18,8 +18,8 @@ export function restStatus(sections: readonly { title: string; outcomes: readonl
   const lines = [
     "# How every REST call answers",
     "",
-    "Made by `conformance/rest/status.test.ts` against a live server, and compared by `npm test`; not written by hand. The rows and their cases, taken from",
-    "the specification, are in `conformance/rest/rows-*.ts`. Anew: `UPDATE_STATUS=1 npx vitest run conformance/rest`.",
+    "Made by `conformance/rest/status.test.ts` against a live server, and compared by `npm test`; not written by hand. The rows and their cases, with",
+    "the expected responses, are in `conformance/rest/rows-*.ts`. Anew: `UPDATE_STATUS=1 npx vitest run conformance/rest`.",
     "",
     `${whole} of ${rows.length} calls answer as specified in all of their ${all.length} cases.`,
     missing.length > 0 ? `Missing, whole or in a case: ${missing.join(", ")}.` : "None is missing.",

@@ -179,7 +179,9 @@ class LivePast implements Past {
     if (typeof answer === "string") throw new Error(`BulkGetJobs: ${answer}`);
     const seenIndex = Number(answer.logIndex);
     if (seenIndex < this.toldIndex)
-      throw new Error(`J16: a read has seen entry ${seenIndex}, and the session was told of ${this.toldIndex} before`);
+      throw new Error(
+        `read consistency: a read has seen entry ${seenIndex}, and the session was told of ${this.toldIndex} before`,
+      );
     this.toldIndex = seenIndex;
     return answer.jobs.map(recordOf);
   }
@@ -191,7 +193,9 @@ class LivePast implements Past {
     await passDeadline(this.server, answering, this.server.clock.whenTimerIsSet(deadlineMs), deadlineMs);
     const answer = await answering;
     if (typeof answer !== "string")
-      throw new Error(`J16: a read that wants entry ${this.toldIndex + 1_000} was answered at ${answer.logIndex}`);
+      throw new Error(
+        `read consistency: a read that wants entry ${this.toldIndex + 1_000} was answered at ${answer.logIndex}`,
+      );
   }
 
   private async read(minIndex: bigint, deadlineMs: number): Promise<BulkGetJobsResponse | string> {

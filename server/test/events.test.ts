@@ -29,7 +29,7 @@ async function life(queue: string): Promise<string> {
 const types = ["queue_created", "enqueued", "started", "progress", "failed", "retrying", "cancelled"];
 
 describe("GET /api/v1/events", () => {
-  it("tells a job's life in order, in the form of the specification", async () => {
+  it("tells a job's life in order, with the exact fields of each event", async () => {
     const id = await life("sse");
     const reader = await new Reader(`${server.url}/api/v1/events?queues=sse`).open();
     expect(reader.response.statusCode).toBe(200);
@@ -139,7 +139,7 @@ describe("GET /api/v1/events", () => {
   });
 });
 
-describe("limits of events (J22)", () => {
+describe("limits of events", () => {
   it("who is overtaken gets a gap that says what is missing; nothing else is missing, doubled or out of order", async () => {
     const small = await serve({ "read-view": "false", "events-kept": "1024" });
     for (let i = 0; i < 8; i++)

@@ -336,7 +336,7 @@ describe("pacing and waiting", () => {
   });
 });
 
-describe("one exchange as an ordinary POST (spec/rpc.md §4.6)", () => {
+describe("one exchange as an ordinary POST", () => {
   const path = "/corvo.v1.WorkerService/StreamLifecycle";
   const json = { "content-type": "application/json" };
 

@@ -5,7 +5,7 @@ import { withoutSearch } from "./small-files.js";
 
 const server = await serve();
 
-/** All names of spec/metrics.md, and new ones. */
+/** The metric names that dashboards and alerts rely on. */
 const names =
   `corvo_throughput_enqueued_total corvo_throughput_completed_total corvo_throughput_failed_total corvo_lifecycle_streams_open
 corvo_lifecycle_streams_max corvo_lifecycle_frames_inflight corvo_lifecycle_frames_max_inflight corvo_lifecycle_frames_total

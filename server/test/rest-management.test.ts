@@ -49,7 +49,7 @@ const into: Record<string, (queue: string) => Promise<string>> = {
 };
 const states = Object.keys(into);
 
-/** States before and after each command, and its message (spec/jobs.md §3.1, spec/rest.md §6.2). */
+/** States before and after each command, and its message. */
 const verbs: Record<
   string,
   {

@@ -10,7 +10,7 @@ beforeAll(async () => {
   ({ rest } = server);
 });
 
-/** On every response except RPC (spec/rest.md §1). */
+/** Every response has these headers, except those of RPC calls. */
 function expectCommonHeaders({ headers }: Answer): void {
   expect(headers["server-timing"]).toMatch(/^proc;dur=\d+\.\d{3}$/);
   expect(headers["x-request-id"]).toMatch(/^[0-9a-f]{12}-/);
@@ -97,7 +97,7 @@ describe("probes and facts", () => {
     });
   });
 
-  it("GET /cluster/status has every field of the specification", async () => {
+  it("GET /cluster/status has every field that Corvo 0.3 clients read", async () => {
     await rest.add("status");
     const { json } = await rest.get("cluster/status");
     expect(json).toMatchObject({
@@ -259,7 +259,7 @@ describe("GET /metrics", () => {
     ),
   ];
 
-  it("has the series of spec/metrics.md, each with HELP and TYPE", async () => {
+  it("has the series of Corvo 0.3, each with HELP and TYPE", async () => {
     const { text, headers } = await rest.get("metrics");
     expect(headers["content-type"]).toBe("text/plain; version=0.0.4; charset=utf-8");
     for (const name of names) {

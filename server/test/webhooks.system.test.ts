@@ -138,7 +138,7 @@ describe("webhooks over REST", () => {
   });
 });
 
-describe("deliveries (J23)", () => {
+describe("deliveries", () => {
   it("are signed, in Corvo's form, in order", async () => {
     const to = await receiver();
     const id = await hook(to, { secret: "s3cret", queues: ["mail"] });

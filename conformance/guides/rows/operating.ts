@@ -4,7 +4,7 @@ import { firstNode, join, joinLine, startNode, untilVoters } from "../cluster.js
 import { type Reader, type Served, until } from "../reader.js";
 import { type Check, type GuideSection, line, noted, ours } from "../row.js";
 
-const operating = "operating.md";
+const operating = "Operations";
 const hasMetric =
   (...names: string[]): Check =>
   async (reader) => {

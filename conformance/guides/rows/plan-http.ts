@@ -6,7 +6,7 @@ import { type Reader, until } from "../reader.js";
 import { type Check, type GuideLine, type GuideSection, line, noted } from "../row.js";
 import { buildNote } from "./usage-server.js";
 
-const plan = "first-release-plan.md";
+const plan = "Core behaviour";
 
 /** A request from the plan: it must be served and return JSON. */
 const route = (text: string, given: (reader: Reader) => Promise<string>, body?: unknown): GuideLine =>

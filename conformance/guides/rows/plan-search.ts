@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import type { Reader } from "../reader.js";
 import { type GuideSection, line } from "../row.js";
 
-const plan = "first-release-plan.md";
+const plan = "Core behaviour";
 const past = "2020-01-01T00:00:00Z";
 const future = "2090-01-01T00:00:00Z";
 

@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import { type State, until } from "../reader.js";
 import { type Check, type GuideSection, line, ours } from "../row.js";
 
-const plan = "first-release-plan.md";
+const plan = "Core behaviour";
 const typescript = "the server is TypeScript with its own log; ARCHITECTURE.md has its layout";
 const serves: Check = async (reader) => {
   expect((await reader.rest.get("/healthz")).status).toBe(200);
@@ -47,7 +47,7 @@ const bulk =
 export const planStore: readonly GuideSection[] = [
   {
     guide: plan,
-    title: "Source plan",
+    title: "Source layout",
     lines: [
       planned("go-sqlite3, chi, cobra, ulid, slog", "libraries of the server"),
       planned("go mod init github.com/user/corvo", "begins the module"),

@@ -8,7 +8,7 @@ import { type Check, type GuideLine, type GuideSection, line, ours } from "../ro
 /** A node that does not run. */
 const nobody = { node_id: "nobody", addr: "127.0.0.1:1" };
 
-const runbook = "runbook.md";
+const runbook = "Troubleshooting";
 
 /** A command that prints lines of these metrics. */
 const greps = (text: string, ...names: string[]): GuideLine =>

@@ -9,7 +9,7 @@ import { type Reader, until } from "../reader.js";
 import { type GuideLine, type GuideSection, line, noted, ours } from "../row.js";
 import { overload } from "./runbook-diagnosis.js";
 
-const runbook = "runbook.md";
+const runbook = "Troubleshooting";
 const bundle = fileURLToPath(new URL("../../../server/dist/server.mjs", import.meta.url));
 
 /**

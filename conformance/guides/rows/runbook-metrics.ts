@@ -3,7 +3,7 @@ import { firstNode } from "../cluster.js";
 import { until } from "../reader.js";
 import { type GuideLine, type GuideSection, line } from "../row.js";
 
-const runbook = "runbook.md";
+const runbook = "Troubleshooting";
 
 /** A metric that exists and has such a value on a healthy server. */
 const metric = (name: string, says: string, isWell: (value: number) => boolean = (value) => value >= 0): GuideLine =>

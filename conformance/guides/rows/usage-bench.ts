@@ -58,7 +58,7 @@ function profile(text: string, says: string, file: string): GuideLine {
 
 export const usageBench: readonly GuideSection[] = [
   {
-    guide: "usage.md",
+    guide: "Usage",
     title: "Benchmarks",
     lines: [
       benchLine(

@@ -26,7 +26,7 @@ const fails = (state: State) => async (reader: Reader, queue: string, count: num
 
 export const usageCli: readonly GuideSection[] = [
   {
-    guide: "usage.md",
+    guide: "Usage",
     title: "Job operations",
     lines: [
       line("corvo enqueue <queue> '<payload-json>'", "adds a job", async (reader, text) => {
@@ -96,7 +96,7 @@ export const usageCli: readonly GuideSection[] = [
     ],
   },
   {
-    guide: "usage.md",
+    guide: "Usage",
     title: "Queue management",
     lines: [
       line("corvo queues", "lists all queues with their counts", async (reader, text) => {
@@ -148,7 +148,7 @@ export const usageCli: readonly GuideSection[] = [
     ],
   },
   {
-    guide: "usage.md",
+    guide: "Usage",
     title: "Search, bulk operations, administration",
     lines: [
       line(

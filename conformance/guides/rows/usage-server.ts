@@ -51,7 +51,7 @@ const closed = (reader: Reader): Promise<Served> =>
 
 export const usageServer: readonly GuideSection[] = [
   {
-    guide: "usage.md",
+    guide: "Usage",
     title: "Building and starting",
     lines: [
       ours(
@@ -86,7 +86,7 @@ export const usageServer: readonly GuideSection[] = [
     ],
   },
   {
-    guide: "usage.md",
+    guide: "Usage",
     title: "Flags of the server",
     lines: [
       flag("--bind", ":8080", "where HTTP is served", async (reader) => {
@@ -108,7 +108,7 @@ export const usageServer: readonly GuideSection[] = [
             err: expect.stringContaining("bolt, badger, pebble"),
           });
         },
-        ["segments", "the log has a store of its own; the names of the guide's stores mean it"],
+        ["segments", "the log has a store of its own; the names of the old stores mean it"],
       ),
       flag("--raft-shards", "1", "shards of the process"),
       ours(
@@ -219,7 +219,7 @@ export const usageServer: readonly GuideSection[] = [
     ],
   },
   {
-    guide: "usage.md",
+    guide: "Usage",
     title: "Environment variables",
     lines: [
       line("CORVO_API_KEY", "the credential of command line and workers", async (reader) => {

@@ -1,4 +1,4 @@
-# What people do with a job, in every state (§3.1).
+# What people do with a job, in every state.
 - name: "{verb} of a job that is {is}: {then}"
   each:
     - { verb: cancel, is: pending, then: cancelled }

@@ -1,4 +1,4 @@
-# Agent jobs, policies and budgets (§11, §12, §13).
+# Agent jobs, policies and budgets.
 - name: an agent job goes on with its checkpoint, at the end of its queue
   steps:
     - enqueue: { queue: =q, payload: { goal: g }, options: { agent: {} } }

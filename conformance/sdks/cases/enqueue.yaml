@@ -1,4 +1,4 @@
-# Adding jobs (§2.5, §4.2).
+# Adding jobs.
 - name: a job has the documented defaults
   steps:
     - enqueue: { queue: =q, payload: {} }
@@ -130,7 +130,7 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
 
-# Repeated requests (§ request ids).
+# Repeated requests.
 - name: a request id adds one job, however often it is sent
   steps:
     - enqueue: { queue: =q, payload: 1, options: { requestId: =r } }

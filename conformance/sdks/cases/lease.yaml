@@ -1,4 +1,4 @@
-# Leases and fences (§4.3, §8, faults J1 and J5).
+# Leases and fences.
 - name: "a lease of {seconds} s ends after {ms} ms, and the attempt has failed"
   each: [{ seconds: 1, ms: 1000 }, { seconds: 30, ms: 30000 }, { seconds: 60, ms: 60000 }, { seconds: 86400, ms: 86400000 }]
   steps:

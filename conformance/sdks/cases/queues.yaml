@@ -1,4 +1,4 @@
-# Queues and their limits (§4.1, §16).
+# Queues and their limits.
 - name: a paused queue hands out nothing, and goes on with everything else
   steps:
     - make: { queue: =q, is: active }

@@ -1,7 +1,7 @@
 # The order of refusals: a request with two faults gets the refusal that comes first. Each case also has the second fault
 # alone, which shows that it is one.
 
-# spec/rest.md §2.2: a missing, unknown, disabled or expired key (steps 5 to 7) comes before its role (step 8).
+# A missing, unknown, disabled or expired key is reported before a role that does not allow the call.
 - name: "a key that is {is} comes before a role that may not enqueue"
   each: [{ is: disabled }, { is: expired }]
   steps:
@@ -16,7 +16,7 @@
     - enqueue: { client: other, queue: =q, payload: 1 }
       fails: FORBIDDEN
 
-# spec/rest.md §1, §2.2: authentication runs first, and only step 9 lets a request in. §2.6 recommends the same for RPC.
+# Authentication and authorization come before every other check, in REST and in RPC.
 - name: "a key that is {is}, with the role {role}, comes before an unknown job in {verb}"
   each:
     - { is: missing, role: none, verb: job, reason: UNAUTHENTICATED, alone: NOT_FOUND }
@@ -62,7 +62,7 @@
     - enqueue: { queue: =q, payload: 1, options: { batchId: batch_00000000000000000000000001 } }
       fails: NOT_FOUND
 
-# spec/jobs.md §4.1, §13: budgets are applied to the queues of a fetch before anything else.
+# Budgets are applied to the queues of a fetch before anything else.
 - name: "an exceeded budget comes before {what}"
   each:
     - { what: a pause, verb: pauseQueue, max: 9 }
@@ -82,7 +82,7 @@
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
 
-# spec/jobs.md §11: why an agent job may not go on.
+# These cases check the order of the reasons for which an agent job may not continue.
 - name: "of two reasons to hold an agent job, {what}"
   each:
     - { what: iterations come before cost, max: 1, said: "", reason: "/^max_iterations exceeded/" }
@@ -94,8 +94,8 @@
     - ack: { id: $job.id, fence: $job.fence, agentStatus: continue, holdReason: $said, usage: { costUsd: 2 } }
       gives: { state: held, holdReason: $reason }
 
-# spec/jobs.md has no fences and no order for an ack. spec/codeq.md §8 has one for its results: the job exists, the caller
-# holds its lease, it is active, the content is right. A job that is not active has no holder (§4), so its state is the reason.
+# An ack is checked in this order: the job exists, the caller holds its lease, it is active, and the content is valid.
+# A job that is not active has no lease holder, so its state is the reason.
 - name: an unknown job comes before a step that has a result but keeps the job
   steps:
     - step: { id: job_18000000000000000000000001, fence: "7", keep: true, result: 1 }

@@ -1,4 +1,4 @@
-# Failures and back-off (§5).
+# Failures and back-off.
 - name: "{backoff} back-off of {base} ms, at most {max}: {waits}"
   each:
     - { backoff: fixed, base: 1000, max: 600000, waits: [1000, 1000, 1000] }

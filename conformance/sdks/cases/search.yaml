@@ -1,4 +1,4 @@
-# Search, bulk actions, events (§17, §22, faults J6 to J8).
+# Search, bulk actions, events.
 - name: "search by {what} finds the right job"
   each:
     - { what: a number at full precision, one: { id: "9007199254740993" }, two: { id: "9007199254740992" }, filter: { payloadJq: '.id == "9007199254740993"' } }

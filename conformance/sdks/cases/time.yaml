@@ -1,4 +1,4 @@
-# Scheduled times, delays and expiry (§3.1, §7, fault J3).
+# Scheduled times, delays and expiry.
 - name: "a job scheduled {ms} ms ahead is fetched then, not earlier"
   each: [{ ms: 1 }, { ms: 1000 }, { ms: 59999 }, { ms: 86400000 }, { ms: 31536000000 }]
   steps:

@@ -1,4 +1,4 @@
-# Unique keys (§6, and fault J2).
+# Unique keys.
 - name: "while the holder is {is}, another one is its duplicate"
   each: [{ is: pending }, { is: active }, { is: held }, { is: scheduled }, { is: retrying }]
   steps:

@@ -1,4 +1,4 @@
-# Batches, chains, dependencies, atomic steps (§9, §10, §18).
+# Batches, chains, dependencies, atomic steps.
 - name: "the callback of a batch comes when its last job is {last}"
   each: [{ last: completed, verb: ack, succeeded: 2, failed: 0 }, { last: dead, verb: fail, succeeded: 1, failed: 1 }]
   steps:

@@ -252,8 +252,8 @@ test("the checks notice a job that appears in another namespace", async () => {
   owner.enqueued("one-1", 1, id);
   await examineIsolation(client, reader, [owner, reader]);
   await workSome(client, worker, () => 0);
-  expect(reader.faults).toEqual([`J6: ${id} of owner appeared in reader`]);
-  expect(worker.faults).toContain(`J6: ${id} of owner appeared in worker`);
+  expect(reader.faults).toEqual([`isolation: ${id} of owner appeared in reader`]);
+  expect(worker.faults).toContain(`isolation: ${id} of owner appeared in worker`);
 });
 
 // In an ordinary run, planted-losses.system.test.ts plants the same loss on a single node.
@@ -261,7 +261,7 @@ test.runIf(proving).each(shortProof ? [oneShard] : [oneShard, fourShards])(
   "the checks notice lost jobs when all nodes get an old copy of their data (shards: $shards)",
   async (setup) => {
     const { violations } = await runCluster(setup, ["rolledBack"], seedOr(2026));
-    expect(violations).toContainEqual(expect.stringMatching(/^J[1-5]: /));
+    expect(violations).toContainEqual(expect.stringMatching(/^(durability|integrity|idempotency|finality|leases): /));
   },
 );
 

@@ -20,9 +20,10 @@ interface Seen {
 }
 
 /**
- * Everything that the clients of one namespace observed, over all crashes. Invariants: J1 no acknowledged job is
- * lost, J2 there are no unknown jobs or changed bytes, J3 there is one job per request ID, J4 a completed job never
- * comes back, J5 fences rise, J6 no job appears in another namespace, J7 a deleted or expired job never comes back.
+ * Everything that the clients of one namespace observed, over all crashes. Each fault starts with the rule that it
+ * breaks: no acknowledged job is lost (durability), there are no unknown jobs or changed bytes (integrity), a request
+ * ID adds one job (idempotency), a completed job never comes back (finality), fencing tokens rise (leases), no job
+ * appears in another namespace (isolation), and a deleted or expired job never comes back (deletion).
  */
 export class History {
   readonly jobs = new Map<string, Seen>();
@@ -41,7 +42,8 @@ export class History {
 
   /** The server has shown this job to a client of the namespace. Each payload names the namespace that added it. */
   shown(id: string, { namespace }: { namespace: string }): void {
-    if (namespace !== this.namespace) this.faults.push(`J6: ${id} of ${namespace} appeared in ${this.namespace}`);
+    if (namespace !== this.namespace)
+      this.faults.push(`isolation: ${id} of ${namespace} appeared in ${this.namespace}`);
   }
 
   /** The job `n` of this request has this ID. */
@@ -49,10 +51,10 @@ export class History {
     const key = `${requestId}/${n}`;
     const before = this.byRequest.get(key);
     if (before !== undefined && before !== id)
-      this.faults.push(`J3: job ${n} of request ${requestId} is ${before} and ${id}`);
+      this.faults.push(`idempotency: job ${n} of request ${requestId} is ${before} and ${id}`);
     this.byRequest.set(key, id);
     const seen = this.jobs.get(id);
-    if (seen && seen.n !== n) this.faults.push(`J3: ${id} was answered for jobs ${seen.n} and ${n}`);
+    if (seen && seen.n !== n) this.faults.push(`idempotency: ${id} was answered for jobs ${seen.n} and ${n}`);
     if (seen) return;
     this.jobs.set(id, { n, requestId, acks: 0, ackUnknown: false, deliveries: [], checkpoints: [], mayBeGone: false });
     if (needsWorker) this.open.add(id);
@@ -70,19 +72,19 @@ export class History {
   fetched(id: string, n: number, fence: bigint, requestId: string, sentMs: number): void {
     let seen = this.jobs.get(id);
     if (!seen) {
-      if (!this.unknown.has(requestId)) this.faults.push(`J2: ${id} (job ${n}) was delivered and never sent`);
+      if (!this.unknown.has(requestId)) this.faults.push(`integrity: ${id} (job ${n}) was delivered and never sent`);
       this.enqueued(requestId, n, id);
       seen = this.jobs.get(id);
     }
     if (!seen) return;
-    if (seen.n !== n) this.faults.push(`J2: the payload of ${id} was ${seen.n} and is ${n}`);
+    if (seen.n !== n) this.faults.push(`integrity: the payload of ${id} was ${seen.n} and is ${n}`);
     if (seen.ackedFence !== undefined && fence >= seen.ackedFence)
-      this.faults.push(`J4: ${id} was delivered after its acknowledged completion`);
+      this.faults.push(`finality: ${id} was delivered after its acknowledged completion`);
     if (seen.goneAtMs !== undefined && seen.goneAtMs < sentMs)
-      this.faults.push(`J7: ${id} was delivered after it was gone`);
+      this.faults.push(`deletion: ${id} was delivered after it was gone`);
     for (const last of seen.deliveries)
       if (fence === last.fence || (fence < last.fence && last.atMs < sentMs))
-        this.faults.push(`J5: ${id} was delivered with fence ${fence} after ${last.fence}`);
+        this.faults.push(`leases: ${id} was delivered with fence ${fence} after ${last.fence}`);
     seen.deliveries.push({ fence, atMs: performance.now() });
     if (seen.acks === 0 && seen.goneAtMs === undefined) this.open.add(id);
   }
@@ -98,9 +100,9 @@ export class History {
     seen.acks++;
     seen.ackedFence = fence;
     if (seen.deliveries.some((other) => other.fence > fence))
-      this.faults.push(`J4: ${id} was completed with fence ${fence}, which was not its last`);
+      this.faults.push(`finality: ${id} was completed with fence ${fence}, which was not its last`);
     this.mayBeCompleted(id);
-    if (seen.acks > 1) this.faults.push(`J4: ${id} was accepted as completed ${seen.acks} times`);
+    if (seen.acks > 1) this.faults.push(`finality: ${id} was accepted as completed ${seen.acks} times`);
   }
 
   /** The job was deleted, or it has expired. */

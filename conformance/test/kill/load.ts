@@ -239,13 +239,13 @@ function checkValues(
   const saved = seen.checkpoints.filter(({ atMs }) => atMs < sentMs).map(({ fence }) => fence);
   const fenceMin = Math.max(startsWithCheckpoint(seen.n) ? 0 : -1, ...saved);
   const fence = checkpointJson === "" ? -1 : Number(/^\{"fence":(\d+)/.exec(checkpointJson)?.[1] ?? 0);
-  if (fence < fenceMin) history.faults.push(`J1: the checkpoint of ${id} with fence ${fenceMin} is lost`);
+  if (fence < fenceMin) history.faults.push(`durability: the checkpoint of ${id} with fence ${fenceMin} is lost`);
   if (fence >= 0) checkBytes(history, `the checkpoint of ${id}`, checkpointJson, checkpointOf(history, seen.n, fence));
 }
 
 function checkBytes(history: History, what: string, json: string, expected: object): void {
   const difference = differenceOf(json, JSON.stringify(expected));
-  if (difference !== undefined) history.faults.push(`J2: ${what} ${difference}`);
+  if (difference !== undefined) history.faults.push(`integrity: ${what} ${difference}`);
 }
 
 /** The number of jobs that one call reads. */
@@ -262,25 +262,25 @@ export async function examine(client: CorvoClient, history: History): Promise<vo
       const seen = history.jobs.get(job.id);
       if (!seen) continue;
       checkValues(history, job, performance.now());
-      if (seen.goneAtMs !== undefined) history.faults.push(`J7: ${job.id} was gone and is in state ${job.state}`);
+      if (seen.goneAtMs !== undefined) history.faults.push(`deletion: ${job.id} was gone and is in state ${job.state}`);
       if (seen.acks > 0 && job.state !== "completed")
-        history.faults.push(`J4: ${job.id} was acknowledged as completed and is in state ${job.state}`);
+        history.faults.push(`finality: ${job.id} was acknowledged as completed and is in state ${job.state}`);
       if (job.state !== "completed") continue;
       checkBytes(history, `the result of ${job.id}`, job.resultJson, resultOf(history, seen.n));
       if (seen.acks === 0 && !seen.ackUnknown)
-        history.faults.push(`J2: ${job.id} is completed and nobody acknowledged it`);
+        history.faults.push(`integrity: ${job.id} is completed and nobody acknowledged it`);
     }
   }
   for (const [id, { n, mayBeGone }] of history.jobs) {
     if (found.has(id)) continue;
     if (mayBeGone) history.gone(id);
-    else history.faults.push(`J1: ${id} (job ${n}) is lost`);
+    else history.faults.push(`durability: ${id} (job ${n}) is lost`);
   }
   for (const { name, enqueued } of await client.queues()) {
     const expected = [...found.values()].filter((queue) => queue === name).length;
     // Jobs may have expired since they were read.
     if (name === queues.expiring ? enqueued > expected : enqueued !== expected)
-      history.faults.push(`J2: the queue ${name} counts ${enqueued} jobs, but ${expected} were found`);
+      history.faults.push(`integrity: the queue ${name} counts ${enqueued} jobs, but ${expected} were found`);
   }
 }
 
@@ -291,5 +291,5 @@ export async function examineIsolation(client: CorvoClient, history: History, al
     for (const job of await client.jobs(ids.slice(at, at + 1000))) history.shown(job.id, JSON.parse(job.payloadJson));
   for (const { name } of await client.queues())
     if (!Object.values(queues).includes(name))
-      history.faults.push(`J6: the queue ${name} appeared in ${history.namespace}`);
+      history.faults.push(`isolation: the queue ${name} appeared in ${history.namespace}`);
 }

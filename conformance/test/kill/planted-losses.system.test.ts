@@ -15,7 +15,7 @@ test("the checks notice lost jobs when the server gets an old copy of its data",
   expect(await examineDirectory(dir, history)).toEqual([]);
   cpSync(dir, old, { recursive: true });
   await crash(dir, history, generator(seedOr(2026)));
-  expect(await examineDirectory(old, history)).toContainEqual(expect.stringMatching(/^J1: .* is lost$/));
+  expect(await examineDirectory(old, history)).toContainEqual(expect.stringMatching(/^durability: .* is lost$/));
 });
 
 test("the checks notice a changed character in a large payload", async () => {
@@ -24,5 +24,7 @@ test("the checks notice a changed character in a large payload", async () => {
   const payload = { ...others, text: `${text.slice(0, -1)}!` };
   const id = await living(dir, withoutSearch, ({ rest }) => rest.add(queues.longLived, { payload }));
   history.enqueued("one-2", 2, id);
-  expect(await examineDirectory(dir, history)).toEqual([expect.stringContaining(`J2: the payload of ${id} has`)]);
+  expect(await examineDirectory(dir, history)).toEqual([
+    expect.stringContaining(`integrity: the payload of ${id} has`),
+  ]);
 });

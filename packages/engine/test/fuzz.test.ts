@@ -143,12 +143,12 @@ class Promises {
     for (const event of engine.eventsSince(this.seen, 10_000)) {
       const id = formatJobId(event.jobCreatedMs, event.jobSeq);
       if (event.type === "completed") this.completed.add(id);
-      // A job is fetched only after all its dependencies were completed (J13).
+      // A job is fetched only after all its dependencies were completed.
       if (event.type === "started")
         for (const other of this.bench.job(id)?.dependsOn ?? [])
           expect([id, other, this.completed.has(other)]).toEqual([id, other, true]);
       if (event.type !== "batch_completed") continue;
-      // A batch completes once, when all its members have ended, and then its callback exists (J12).
+      // A batch completes once, when all its members have ended, and then its callback exists.
       const told = JSON.parse(new TextDecoder().decode(event.data)) as { batch_id: string } & Record<string, number>;
       expect(this.batches.has(told.batch_id)).toBe(false);
       this.batches.add(told.batch_id);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parseDuration } from "./duration.js";
 
-// The grammar of spec/jobs.md §0; values as Go's time.ParseDuration gives them, rounded up to milliseconds.
+// Durations have the syntax and the values of Go's time.ParseDuration, rounded up to milliseconds.
 test.each<[string, number]>([
   ["0", 0],
   ["+0", 0],

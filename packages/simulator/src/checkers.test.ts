@@ -14,40 +14,50 @@ const acked = (fence: number) => op({ do: "ack", jobId: "job_a", fence });
 
 /** Each history contains one injected violation, which the checker must find. */
 const planted: [string, string, Operation[], FinalJob[]][] = [
-  ["an acknowledged job is lost", "J1", [added()], []],
-  ["a job nobody asked for", "J2", [], [done]],
-  ["a job whose enqueue certainly failed", "J2", [op({ do: "enqueue", key: "k", payload: "1" }, "failed")], [done]],
-  ["an altered payload", "J2", [added()], [{ ...done, payload: "2" }]],
-  ["two jobs for one key", "J3", [added(), op({ do: "enqueue", key: "k", payload: "1", jobId: "job_b" })], [done]],
-  ["given out after its ack", "J4", [added(), grant(1), acked(1), grant(2, 2)], [done]],
-  ["two accepted acks", "J4", [added(), grant(1), acked(1), acked(0)], [done]],
-  ["completed, then not", "J4", [added(), grant(1), acked(1)], [{ ...done, state: "pending" }]],
-  ["two leases at a time", "J5", [added(), grant(1), grant(2, 2)], [done]],
-  ["one fence twice", "J5", [added(), grant(1), grant(1, 2)], [done]],
-  ["an old fence acked", "J6", [added(), grant(1), grant(2, 2), acked(1)], [done]],
+  ["an acknowledged job is lost", "durability", [added()], []],
+  ["a job nobody asked for", "integrity", [], [done]],
+  [
+    "a job whose enqueue certainly failed",
+    "integrity",
+    [op({ do: "enqueue", key: "k", payload: "1" }, "failed")],
+    [done],
+  ],
+  ["an altered payload", "integrity", [added()], [{ ...done, payload: "2" }]],
+  [
+    "two jobs for one key",
+    "idempotency",
+    [added(), op({ do: "enqueue", key: "k", payload: "1", jobId: "job_b" })],
+    [done],
+  ],
+  ["given out after its ack", "finality", [added(), grant(1), acked(1), grant(2, 2)], [done]],
+  ["two accepted acks", "finality", [added(), grant(1), acked(1), acked(0)], [done]],
+  ["completed, then not", "finality", [added(), grant(1), acked(1)], [{ ...done, state: "pending" }]],
+  ["two leases at a time", "leases", [added(), grant(1), grant(2, 2)], [done]],
+  ["one fence twice", "leases", [added(), grant(1), grant(1, 2)], [done]],
+  ["an old fence acked", "fencing", [added(), grant(1), grant(2, 2), acked(1)], [done]],
   [
     "an attempt left out",
-    "J7",
+    "attempts",
     [added(), grant(1), op({ do: "fail", jobId: "job_a", fence: 1, next: "retrying" }), grant(2, 3)],
     [done],
   ],
   [
     "one attempt too many",
-    "J7",
+    "attempts",
     [added(), ...[1, 2, 3, 4].flatMap((n) => [grant(n, n), op({ do: "fail", jobId: "job_a", fence: n })])],
     [done],
   ],
   [
     "dead too early",
-    "J7",
+    "attempts",
     [added(), grant(1), op({ do: "fail", jobId: "job_a", fence: 1, next: "dead" })],
     [{ ...done, state: "dead" }],
   ],
 ];
 
 describe("checkers", () => {
-  test.each(planted)("see %s (%s)", (_what, number, history, final) => {
-    expect(checkHistory(history, final).join("\n")).toContain(number);
+  test.each(planted)("see %s (%s)", (_what, rule, history, final) => {
+    expect(checkHistory(history, final).join("\n")).toContain(`${rule}: `);
   });
 
   test("accept an honest history", () => {

@@ -51,7 +51,7 @@ export function checkHistory(history: readonly Operation[], final: readonly Fina
 function checkSets(history: readonly Operation[], final: readonly FinalJob[]): string[] {
   const breaches: string[] = [];
   const listed = new Map(final.map((job) => [job.id, job]));
-  if (listed.size !== final.length) breaches.push("J3: the listing has the same job twice");
+  if (listed.size !== final.length) breaches.push("idempotency: the listing has the same job twice");
   const attempted = new Map<string, string>();
   const idOfKey = new Map<string, string>();
   const acknowledged = new Map<string, { key: string; payload: string; client: string; nth: number }>();
@@ -64,7 +64,7 @@ function checkSets(history: readonly Operation[], final: readonly FinalJob[]): s
     if (outcome !== "ok" || !action.jobId) continue;
     const before = idOfKey.get(action.key);
     if (before && before !== action.jobId)
-      breaches.push(`J3: ${action.key} was answered with ${before} and with ${action.jobId}`);
+      breaches.push(`idempotency: ${action.key} was answered with ${before} and with ${action.jobId}`);
     idOfKey.set(action.key, action.jobId);
     const nth = (perClient.get(client) ?? 0) + 1;
     perClient.set(client, nth);
@@ -74,15 +74,19 @@ function checkSets(history: readonly Operation[], final: readonly FinalJob[]): s
   for (const [id, { key, payload, client, nth }] of acknowledged) {
     const job = listed.get(id);
     if (!job && !deleted.has(id))
-      breaches.push(`J1: ${id} (${key}) is lost: number ${nth} of ${perClient.get(client)} acknowledged to ${client}`);
+      breaches.push(
+        `durability: ${id} (${key}) is lost: number ${nth} of ${perClient.get(client)} acknowledged to ${client}`,
+      );
     if (job && job.payload !== payload)
-      breaches.push(`J2: ${id} (${key}) has the payload ${job.payload} instead of ${payload}`);
+      breaches.push(`integrity: ${id} (${key}) has the payload ${job.payload} instead of ${payload}`);
   }
   const payloadsLeft = count([...attempted.values()]);
   for (const job of final) {
     const left = payloadsLeft.get(job.payload) ?? 0;
     if (left === 0)
-      breaches.push(`J2: ${job.id} with payload ${job.payload} is there once more often than anybody asked for it`);
+      breaches.push(
+        `integrity: ${job.id} with payload ${job.payload} is there once more often than anybody asked for it`,
+      );
     else payloadsLeft.set(job.payload, left - 1);
   }
   return breaches;
@@ -108,7 +112,7 @@ function checkTraces(history: readonly Operation[], final: readonly FinalJob[]):
       if (outcome === "unknown") lostFetches++;
       for (const grant of outcome === "ok" ? action.grants : []) {
         const other = fences.get(grant.fence);
-        if (other) breaches.push(`J5: fence ${grant.fence} was issued twice: for ${other} and for ${grant.jobId}`);
+        if (other) breaches.push(`leases: fence ${grant.fence} was issued twice: for ${other} and for ${grant.jobId}`);
         fences.set(grant.fence, grant.jobId);
         traceOf(grant.jobId).grants.push({ ...grant, operation });
       }
@@ -144,12 +148,12 @@ function checkTrace(
   for (let i = 1; i < grants.length; i++) {
     const [before, after] = [grants[i - 1], grants[i]];
     if (after.operation.returnedMs < before.operation.invokedMs) {
-      breaches.push(`J5: ${id}: fence ${after.fence} was issued before fence ${before.fence}`);
+      breaches.push(`leases: ${id}: fence ${after.fence} was issued before fence ${before.fence}`);
     }
     if (resets.length > 0) continue;
     const step = after.attempt - before.attempt;
     if (step < 1 || (step > 1 && !fetchesLost))
-      breaches.push(`J7: ${id}: attempt ${before.attempt} was followed by attempt ${after.attempt}`);
+      breaches.push(`attempts: ${id}: attempt ${before.attempt} was followed by attempt ${after.attempt}`);
     const ended =
       maybeEnded.has(before.fence) ||
       ends.some(({ action }) => action.do !== "heartbeat" && action.fence === before.fence);
@@ -158,19 +162,20 @@ function checkTrace(
       ...ends.filter(({ action }) => action.do === "heartbeat" && action.fence === before.fence).map(() => 60_000),
     );
     if (!ended && !fetchesLost && after.operation.returnedMs - before.operation.invokedMs < leaseMs - 1) {
-      breaches.push(`J5: ${id}: leased again (fence ${after.fence}) while the lease of fence ${before.fence} ran`);
+      breaches.push(`leases: ${id}: leased again (fence ${after.fence}) while the lease of fence ${before.fence} ran`);
     }
   }
   const altered = last && grants.find(({ payload }) => payload !== last.payload);
-  if (altered) breaches.push(`J2: ${id}: the lease with fence ${altered.fence} had another payload than the job`);
+  if (altered)
+    breaches.push(`integrity: ${id}: the lease with fence ${altered.fence} had another payload than the job`);
   const beyond = grants.find(({ attempt, maxRetries }) => attempt > Math.max(1, maxRetries));
   if (beyond && resets.length === 0)
-    breaches.push(`J7: ${id}: attempt ${beyond.attempt} of ${beyond.maxRetries} was leased`);
+    breaches.push(`attempts: ${id}: attempt ${beyond.attempt} of ${beyond.maxRetries} was leased`);
   const first = grants[0];
   if (first && resets.length === 0 && first.attempt !== 1 && !fetchesLost)
-    breaches.push(`J7: ${id}: the first attempt was number ${first.attempt}`);
+    breaches.push(`attempts: ${id}: the first attempt was number ${first.attempt}`);
   const acks = ends.filter(({ action }) => action.do === "ack");
-  if (acks.length > 1 && resets.length === 0) breaches.push(`J4: ${id}: ${acks.length} acks were accepted`);
+  if (acks.length > 1 && resets.length === 0) breaches.push(`finality: ${id}: ${acks.length} acks were accepted`);
   for (const { action, operation } of ends) {
     if (action.fence === 0) continue;
     const newer = grants.find(
@@ -178,21 +183,22 @@ function checkTrace(
     );
     if (newer)
       breaches.push(
-        `J6: ${id}: ${action.do} with fence ${action.fence} was accepted after fence ${newer.fence} was issued`,
+        `fencing: ${id}: ${action.do} with fence ${action.fence} was accepted after fence ${newer.fence} was issued`,
       );
     if (action.do !== "ack") continue;
     const again = grants.find((grant) => grant.operation.invokedMs > operation.returnedMs);
     if (again && resets.length === 0)
-      breaches.push(`J4: ${id}: leased (fence ${again.fence}) after its ack was accepted`);
+      breaches.push(`finality: ${id}: leased (fence ${again.fence}) after its ack was accepted`);
   }
   if (acks.length > 0 && resets.length === 0 && last && last.state !== "completed")
-    breaches.push(`J4: ${id}: its ack was accepted, but at the end it is ${last.state}`);
+    breaches.push(`finality: ${id}: its ack was accepted, but at the end it is ${last.state}`);
   const died = ends.find(({ action }) => action.do === "fail" && action.next === "dead");
   if (died && resets.length === 0) {
     const grant = grants.find((one) => one.fence === died.action.fence);
     if (grant && grant.attempt < grant.maxRetries)
-      breaches.push(`J7: ${id}: dead after attempt ${grant.attempt} of ${grant.maxRetries}`);
-    if (last && last.state !== "dead") breaches.push(`J4: ${id}: it was dead, but at the end it is ${last.state}`);
+      breaches.push(`attempts: ${id}: dead after attempt ${grant.attempt} of ${grant.maxRetries}`);
+    if (last && last.state !== "dead")
+      breaches.push(`finality: ${id}: it was dead, but at the end it is ${last.state}`);
   }
   return breaches;
 }

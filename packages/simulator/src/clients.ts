@@ -107,7 +107,7 @@ export class Clients {
   /** Checks that the log index that a client sees never decreases, even across restarts. */
   #acknowledgeIndex(client: string, index: number): void {
     const before = this.#indexes.get(client) ?? 0;
-    if (index < before) throw new Error(`J16: ${client} was told of entry ${index} after entry ${before}`);
+    if (index < before) throw new Error(`read consistency: ${client} was told of entry ${index} after entry ${before}`);
     this.#indexes.set(client, index);
   }
 

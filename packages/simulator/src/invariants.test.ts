@@ -8,7 +8,7 @@ import { randomProgram } from "./program.js";
 import { ProgramRunner } from "./program-runner.js";
 
 /** The model must keep the invariants, otherwise the comparison proves nothing. */
-test("the reference model keeps J3 to J13, J15 and P6", async () => {
+test("the reference model keeps the invariants of jobs, queues, workflows and budgets", async () => {
   const kinds = new Map<string, number>();
   // The last two seeds retry a moved job after its first queue was deleted and created again, and enqueue a job with the
   // idempotency key of a schedule.
@@ -50,7 +50,7 @@ test("the reference model keeps J3 to J13, J15 and P6", async () => {
   expect(kinds.get("fail failed")).toBeGreaterThan(50);
 });
 
-test("J8 allows a second job with an idempotency key only after the first one was deleted", () => {
+test("a second job with an idempotency key is allowed only after the first one was deleted", () => {
   const invariants = new Invariants();
   const add = (jobId: string, status = "pending") =>
     invariants.observe({ verb: "enqueue", job: { queue: "q", idempotencyKey: "k" } }, {
@@ -60,8 +60,8 @@ test("J8 allows a second job with an idempotency key only after the first one wa
     } as Outcome);
   add("A");
   add("A", "duplicate");
-  expect(() => add("B")).toThrow("J8");
+  expect(() => add("B")).toThrow("unique keys: ");
   invariants.observe({ verb: "delete", jobId: "A" }, { kind: "done", status: "deleted" });
   add("B");
-  expect(() => add("A", "duplicate")).toThrow("J8");
+  expect(() => add("A", "duplicate")).toThrow("unique keys: ");
 });

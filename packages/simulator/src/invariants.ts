@@ -79,7 +79,7 @@ export class Invariants {
     this.#cancelled = new Set(cancelled);
     for (const id of cancelled) Object.assign(this.#jobs.get(id) ?? {}, { mayBeCancelling: true });
     for (const { id, job } of added) {
-      assert(!this.#jobs.has(id), `J2: ${id} was created twice`);
+      assert(!this.#jobs.has(id), `integrity: ${id} was created twice`);
       this.#workflows.bySchedule(id, job);
       this.#jobs.set(id, { ...unknownJob, tags: job?.tags ?? "", max: Math.max(1, job?.maxRetries ?? 3) });
     }
@@ -167,7 +167,10 @@ export class Invariants {
         break;
       case "runSchedule":
         if (outcome.kind === "scheduleRun")
-          assert(this.#jobs.has(outcome.jobId), `J2: ${outcome.jobId} was added by hand, but no event reported it`);
+          assert(
+            this.#jobs.has(outcome.jobId),
+            `integrity: ${outcome.jobId} was added by hand, but no event reported it`,
+          );
         break;
       case "heartbeat":
         if (outcome.kind !== "extended") break;
@@ -214,7 +217,8 @@ export class Invariants {
 
   #added(given: NewJob, jobId: string, status: string, batch?: string): void {
     if (this.#requests.isRepeated(given, jobId, this.#nowMs, this.#jobs)) return;
-    if (status === "merged") return assert(this.#jobs.has(jobId), `J2: a request was merged into the unknown ${jobId}`);
+    if (status === "merged")
+      return assert(this.#jobs.has(jobId), `integrity: a request was merged into the unknown ${jobId}`);
     // A later request of the sequence can make such a job due earlier.
     const merges = ["replace", "collect"].includes(given.flow?.sequence?.mode ?? "");
     const { queue, uniqueKey, uniquePeriod, maxRetries, scheduledAtMs, delayMs, tags } = given;
@@ -224,11 +228,11 @@ export class Invariants {
       const held = holder !== undefined && this.#nowMs < (holder.untilMs ?? Infinity);
       return assert(
         held && holder.jobId === jobId,
-        `J8: ${jobId} should hold key ${key}, which ${held ? `${holder.jobId} has` : "is free"}`,
+        `unique keys: ${jobId} should hold key ${key}, which ${held ? `${holder.jobId} has` : "is free"}`,
       );
     }
-    assert(!holder || !this.#has(holder), `J8: ${jobId} was added although ${holder?.jobId} has its key`);
-    assert(!this.#jobs.has(jobId), `J2: ${jobId} was created twice`);
+    assert(!holder || !this.#has(holder), `unique keys: ${jobId} was added although ${holder?.jobId} has its key`);
+    assert(!this.#jobs.has(jobId), `integrity: ${jobId} was created twice`);
     this.#workflows.added(jobId, given, batch);
     const keyMs = Math.max(0, uniquePeriod ?? 0) * 1_000;
     this.#jobs.set(jobId, {
@@ -280,26 +284,26 @@ export class Invariants {
     this.#workflows.granted(jobId);
     assert(
       asked.includes(grant.queue) && job.queue === grant.queue,
-      `J9: ${jobId} of ${job.queue} was leased from ${grant.queue} by a fetch of ${asked}`,
+      `routing: ${jobId} of ${job.queue} was leased from ${grant.queue} by a fetch of ${asked}`,
     );
-    assert(!job.done, `J4: ${jobId} was leased after it had ended`);
+    assert(!job.done, `finality: ${jobId} was leased after it had ended`);
     assert(!job.needsDecision, `P11: ${jobId} was leased although it needs a decision`);
-    assert(fence > this.#lastFence, `J5: fence ${fence} after fence ${this.#lastFence}`);
+    assert(fence > this.#lastFence, `leases: fence ${fence} after fence ${this.#lastFence}`);
     assert(
       !job.active || job.leaseEndsMs < this.#servingMs || this.#cancelled.has(jobId),
-      `J5: ${jobId} was leased while it was leased`,
+      `leases: ${jobId} was leased while it was leased`,
     );
     if (job.mayRepeatAttempt && attempt === job.attempt) job.attempt--;
     if (job.anew && attempt === 1) job.attempt = job.before = 0;
-    assert(attempt === job.attempt + 1, `J7: ${jobId}: attempt ${attempt} after ${job.attempt}`);
+    assert(attempt === job.attempt + 1, `attempts: ${jobId}: attempt ${attempt} after ${job.attempt}`);
     // A job that is held after its last attempt starts at the first attempt again.
     job.anew = grant.flow?.sequence?.holdOnFailure ?? false;
     assert(
       job.dueMs <= this.#nowMs || (job.hasSteps === true && this.#cancelled.has(jobId)),
-      `J7: ${jobId} was leased at ${this.#nowMs}, before ${job.dueMs}`,
+      `attempts: ${jobId} was leased at ${this.#nowMs}, before ${job.dueMs}`,
     );
     const queue = this.#queue(grant.queue);
-    assert(!queue.paused, `J15: ${jobId} was leased from the paused queue ${grant.queue}`);
+    assert(!queue.paused, `pausing: ${jobId} was leased from the paused queue ${grant.queue}`);
     this.#lastFence = fence;
     const leaseMs = grant.leaseDuration * 1_000;
     const timeoutMs = Math.ceil(durationMs(grant.agent?.iterationTimeout ?? "") ?? 0) || Infinity;
@@ -324,22 +328,25 @@ export class Invariants {
     );
     assert(
       queue.max === 0 || sure.length <= queue.max,
-      `J10: ${sure.length} active jobs in ${grant.queue}, limit ${queue.max}`,
+      `concurrency limit: ${sure.length} active jobs in ${grant.queue}, limit ${queue.max}`,
     );
     if (this.#suspended.delete(jobId) || job.hasUndos || queue.rate === 0) return;
     queue.grantsMs.push(this.#nowMs);
     const recent = queue.grantsMs.filter((at) => at >= this.#nowMs - queue.windowMs).length;
     assert(
       recent <= queue.rate,
-      `J11: ${recent} fetches of ${grant.queue} in ${queue.windowMs} ms, limit ${queue.rate}`,
+      `rate limit: ${recent} fetches of ${grant.queue} in ${queue.windowMs} ms, limit ${queue.rate}`,
     );
   }
 
   #lease(jobId: string, fence: number): JobHistory {
     const job = this.#jobs.get(jobId);
-    assert(job !== undefined, `J2: ${jobId} was acknowledged but never created`);
-    assert(job.active || job.maybe, `J4: ${jobId} was acknowledged without a lease`);
-    assert(fence === 0 || fence === job.fence, `J6: ${jobId}: fence ${fence} was accepted, the lease has ${job.fence}`);
+    assert(job !== undefined, `integrity: ${jobId} was acknowledged but never created`);
+    assert(job.active || job.maybe, `finality: ${jobId} was acknowledged without a lease`);
+    assert(
+      fence === 0 || fence === job.fence,
+      `fencing: ${jobId}: fence ${fence} was accepted, the lease has ${job.fence}`,
+    );
     return job;
   }
 
@@ -398,9 +405,9 @@ export class Invariants {
     const isLast = dead || outcome.status === "held";
     assert(
       job.hasSteps || isLast === (final || job.attempt - job.before >= job.max),
-      `J7: ${jobId} is ${outcome.status} after attempt ${job.attempt} of ${job.max}`,
+      `attempts: ${jobId} is ${outcome.status} after attempt ${job.attempt} of ${job.max}`,
     );
-    assert(isLast || (outcome.nextAttemptMs ?? 0) >= this.#nowMs, `J7: ${jobId}: next attempt in the past`);
+    assert(isLast || (outcome.nextAttemptMs ?? 0) >= this.#nowMs, `attempts: ${jobId}: next attempt in the past`);
     Object.assign(job, { active: false, done: dead, dueMs: outcome.nextAttemptMs ?? 0 });
     if (dead) this.#releaseKey(jobId);
   }

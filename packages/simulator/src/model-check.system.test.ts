@@ -74,7 +74,7 @@ function missing({ outcomes, ...totals }: Coverage): string[] {
   ];
 }
 
-/** J3 to J13, J15, J18, J24. */
+/** Also checks the invariants, that a replay gives the same state, and that a rejected command changes nothing. */
 test("engine and model agree", async () => {
   const coverage = noCoverage();
   await forEachSeed(fixedSeeds, 0.6, (seed) => checkSeed(seed, steps, coverage));

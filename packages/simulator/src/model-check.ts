@@ -177,7 +177,7 @@ export async function checkProgram(
   for (const { id, output } of model.state.jobs.values()) same(`output of ${id}`, subject.output(id), output);
   coverage.archived += subject.archived;
   countWorkflowOutcomes(player.model, coverage.outcomes);
-  same("state after replaying the whole log (J18)", subject.replay().digest(), subject.digest());
+  same("state after replaying the whole log", subject.replay().digest(), subject.digest());
 }
 
 function countStepOutcomes({ state, steps, suspension, holds }: Job, outcomes: Map<string, number>): void {
@@ -311,8 +311,12 @@ async function checkRejected(
   // Other commands of the entry may have made one of them possible.
   const responses = copy.applyPlain({ index, clockMs, commands: [...commands] });
   if (responses.every((response) => response !== "again" && response.kind === "refused")) {
-    same(`J24: state after refusing ${JSON.stringify(commands)}, beside that without`, copy.digest(), subject.digest());
-    same("J24: events after refusals, beside those without", copy.events(0), subject.events(0));
+    same(
+      `rejections: state after refusing ${JSON.stringify(commands)}, beside that without`,
+      copy.digest(),
+      subject.digest(),
+    );
+    same("rejections: events after refusals, beside those without", copy.events(0), subject.events(0));
     coverage.rejectedAgain += commands.length;
   }
 }

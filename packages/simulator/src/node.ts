@@ -151,9 +151,9 @@ async function checkFound(log: LogStore, record: LogRecord): Promise<void> {
   for await (const entries of log.read(log.firstIndex, log.lastIndex)) {
     for (const entry of entries) {
       const known = record.get(entry.index);
-      if (!known) throw new Error(`J20: the log has an entry ${entry.index} that was never appended`);
+      if (!known) throw new Error(`log contents: the log has an entry ${entry.index} that was never appended`);
       if (known.term !== entry.term || known.type !== entry.type || Buffer.compare(known.data, entry.data) !== 0) {
-        throw new Error(`J20: entry ${entry.index} came back from the disk as another one`);
+        throw new Error(`log contents: entry ${entry.index} came back from the disk as another one`);
       }
     }
   }

@@ -67,7 +67,7 @@ test("the same seed gives the same run", () =>
     expect(first.incarnations).toBe(3);
   }));
 
-/** reliability.md F2, F4: J1 to J7, J20. */
+/** No acknowledged job is lost, changed or duplicated, and the log returns only entries that were appended. */
 test("a power cut at each kind of disk operation", async () => {
   const reports = await atDiskOperations(byKindAndFile, (change) => [[change, { error: "POWER" }]]);
   expect(reports.filter(({ incarnations }) => incarnations !== 2)).toEqual([]);
@@ -102,19 +102,19 @@ test("power cuts and failures at random moments", async () => {
   expect(sum.dropped).toBeGreaterThan(0);
 });
 
-/** F7: the disk is full for one operation, which may have written a part. */
+/** The disk is full for one operation, which may have written part of its data. */
 test("no space at each kind of disk operation", async () => {
   await atDiskOperations(byKind, (change) => [[change, { error: "ENOSPC", afterBytes: change % 100 }]]);
 });
 
-/** F8: the process is paused and continues. Acknowledged data is there. */
+/** Acknowledged data survives a disk operation that fails. */
 test("an I/O error at each kind of disk operation", async () => {
   await atDiskOperations(byKind, (change) => [[change, { error: "EIO" }]]);
 });
 
 /**
- * F7, P10: new jobs are rejected, existing ones are processed while the reserve lasts. When there is room again,
- * everything continues.
+ * New jobs are rejected, and existing ones are processed while the reserve lasts. When there is room again, everything
+ * continues.
  */
 test("a disk that is full for a while", async () => {
   const sum = { acked: 0, refused: 0 };
@@ -186,6 +186,6 @@ test("a disk that loses acknowledged entries is found out", () =>
   expectPlantedBugFound(5, (seed) =>
     run(seed, 60, [[62 + (seed % 20), { error: "POWER" }]], { makeDisk: (random) => new LyingDisk({ random }) }).then(
       () => false,
-      ({ message }: Error) => message.includes("J1: entry"),
+      ({ message }: Error) => message.includes("durability: entry"),
     ),
   ));

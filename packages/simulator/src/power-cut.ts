@@ -244,7 +244,7 @@ export class PowerCutRun {
       return false;
     }
     throw new Error(
-      `J25: ten minutes after the last fault ${left()} jobs are not worked off: ${JSON.stringify(engine.queues())}`,
+      `liveness: ten minutes after the last fault ${left()} jobs are not worked off: ${JSON.stringify(engine.queues())}`,
       { cause: this.#incarnation.ended },
     );
   }
@@ -258,12 +258,12 @@ export class PowerCutRun {
     const { engine } = node.opened.replica;
     if (engine.appliedIndex < this.#promisedIndex) {
       throw new Error(
-        `J1: entry ${this.#promisedIndex} was applied and answered, and now the log ends at ${engine.appliedIndex}`,
+        `durability: entry ${this.#promisedIndex} was applied and answered, and now the log ends at ${engine.appliedIndex}`,
       );
     }
     const { model, shadow } = replayed(this.#record, engine.appliedIndex);
-    same("J18: state", digestOf(engine), { ...shadow.digest(), records: undefined });
-    same("J2: jobs made", engine.lastSeq, model.state.jobsCreated);
+    same("determinism: state", digestOf(engine), { ...shadow.digest(), records: undefined });
+    same("integrity: jobs made", engine.lastSeq, model.state.jobsCreated);
     same("queues", engine.queues().map(plainQueue), model.queues());
     engine.checkInvariants();
     const listing: JobRecord[] = [];
@@ -282,7 +282,7 @@ function replayed(record: LogRecord, lastIndex: number): { model: Model; shadow:
   const shadow = new Subject();
   for (let index = Math.min(...record.keys()); index <= lastIndex; index++) {
     const logged = record.get(index);
-    if (!logged) throw new Error(`J20: entry ${index} is applied and was never appended`);
+    if (!logged) throw new Error(`log contents: entry ${index} is applied and was never appended`);
     if (logged.type !== 0 || logged.data.length === 0) {
       shadow.skip(index, logged.term);
       continue;

@@ -19,12 +19,12 @@ export class RequestInvariants {
       if (known.hash === requestId.hash)
         assert(
           repeats(outcome, known.response),
-          `J3: request ${requestId.id} got another response than the first time`,
+          `idempotency: request ${requestId.id} got another response than the first time`,
         );
       else
         assert(
           outcome.kind === "refused" && outcome.reason === "REQUEST_ID_REUSED",
-          `J3: request id ${requestId.id} was accepted for another request`,
+          `idempotency: request id ${requestId.id} was accepted for another request`,
         );
       return true;
     }
@@ -50,7 +50,7 @@ export class RequestInvariants {
     }
     assert(
       known.jobId === jobId && known.hash === requestId.hash,
-      `J3: item ${requestId.id} got another response than the first time`,
+      `idempotency: item ${requestId.id} got another response than the first time`,
     );
     return true;
   }
@@ -81,7 +81,7 @@ export class RequestInvariants {
     // Deleting a job that has never started releases its key.
     const mayBeReleased = holder?.mayBeDeleted && holder.fence === 0;
     const isHeld = known !== undefined && nowMs - known.atMs < idempotencyMs && !mayBeReleased;
-    assert(!isHeld, `J8: ${jobId} was added although ${known?.jobId} has its idempotency key`);
+    assert(!isHeld, `unique keys: ${jobId} was added although ${known?.jobId} has its idempotency key`);
     if (this.#keyedJobs.has(`${jobId} ${idempotencyKey}`)) return true;
     this.#keys.set(key, { jobId, atMs: nowMs });
     this.#keyedJobs.add(`${jobId} ${idempotencyKey}`);

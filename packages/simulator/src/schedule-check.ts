@@ -44,15 +44,15 @@ export class ScheduleCheck {
     if (byHand) return;
     const schedule = queue.includes("::") ? `${namespaceOf(queue)}::${name}` : name;
     const last = this.#lastSlots.get(id) ?? 0;
-    assert(slotMs > last, `J14: ${schedule} had a job for its slot ${slotMs} after one for ${last}`);
+    assert(slotMs > last, `schedules: ${schedule} had a job for its slot ${slotMs} after one for ${last}`);
     assert(
       slotMs <= Math.max(atMs, this.#putBackFromMs),
-      `J14: the slot ${slotMs} of ${schedule} had its job at ${atMs}`,
+      `schedules: the slot ${slotMs} of ${schedule} had its job at ${atMs}`,
     );
     if (slotMs <= atMs) this.#lastSlots.set(id, slotMs);
     const known = [...(this.#expressions.get(schedule) ?? [])];
     const meant = known.some((cron) => cron.startsWith("@every") || isSlot(cron, slotMs));
-    assert(meant, `J14: ${jobId} was added for ${slotMs}, which is no slot of ${schedule} (${known})`);
+    assert(meant, `schedules: ${jobId} was added for ${slotMs}, which is no slot of ${schedule} (${known})`);
   }
 }
 

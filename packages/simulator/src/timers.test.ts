@@ -70,7 +70,7 @@ class Room {
         slot_ms: number;
       };
       const key = `${schedule} ${slot_ms}`;
-      if (this.fired.has(key)) throw new Error(`J14: ${key} fired twice`);
+      if (this.fired.has(key)) throw new Error(`schedules: ${key} fired twice`);
       this.fired.set(key, nowMs);
     }
   }
@@ -126,7 +126,7 @@ test("P5: on a calm node no timer is early, and none is more than 20 ms late", (
     expect(Math.max(...late)).toBeLessThanOrEqual(20);
   }));
 
-test("J14: each slot once, over restarts and leaps of the clock; what was missed is as the policy says", () =>
+test("schedules: each slot once, over restarts and leaps of the clock; what was missed is as the policy says", () =>
   withSeed(seedOr(1), async (seed) => {
     const room = new Room(seed);
     await room.boot();

@@ -14,14 +14,14 @@ export class WorkflowInvariants {
   #seen = 0;
 
   batch(id: string, callback: BatchCallback, sealed: boolean): void {
-    assert(!this.#batches.has(id), `J12: batch ${id} was created twice`);
+    assert(!this.#batches.has(id), `batches: batch ${id} was created twice`);
     this.#batches.set(id, { callback, sealed: false, seen: false, members: [] });
     if (sealed) this.sealed(id);
   }
 
   sealed(id: string): void {
     const batch = this.#batches.get(id);
-    assert(batch !== undefined, `J12: ${id} was sealed but never created`);
+    assert(batch !== undefined, `batches: ${id} was sealed but never created`);
     if (!batch.sealed && batch.callback.callbackQueue) this.#due++;
     batch.sealed = true;
   }
@@ -36,7 +36,7 @@ export class WorkflowInvariants {
     const batch = this.#batches.get(joined);
     assert(
       batch !== undefined && (joined === made || !batch.sealed),
-      `J12: ${jobId} joined batch ${joined}, which is ${batch ? "sealed" : "none"}`,
+      `batches: ${jobId} joined batch ${joined}, which is ${batch ? "sealed" : "none"}`,
     );
     batch.members.push(jobId);
   }
@@ -63,7 +63,10 @@ export class WorkflowInvariants {
 
   granted(jobId: string): void {
     for (const id of this.#dependsOn.get(jobId) ?? []) {
-      assert(this.#completed.has(id), `J13: ${jobId} was leased, but its dependency ${id} was never completed`);
+      assert(
+        this.#completed.has(id),
+        `dependencies: ${jobId} was leased, but its dependency ${id} was never completed`,
+      );
     }
   }
 
@@ -71,7 +74,7 @@ export class WorkflowInvariants {
   follower(jobId: string, grant: Grant | undefined, leased: (jobId: string) => boolean): void {
     assert(
       ++this.#seen <= this.#due,
-      `J2: ${jobId} is there, and all ${this.#due} jobs that the server may have added are known`,
+      `integrity: ${jobId} is there, and all ${this.#due} jobs that the server may have added are known`,
     );
     if (!grant) return;
     const payload = JSON.parse(grant.payload) as { previous_job_id?: string } | null;
@@ -79,7 +82,7 @@ export class WorkflowInvariants {
     if (before?.startsWith("job_"))
       assert(
         this.#completed.has(before),
-        `J13: ${jobId} was leased, but the previous step ${before} was never completed`,
+        `dependencies: ${jobId} was leased, but the previous step ${before} was never completed`,
       );
     const of = [...this.#batches.values()].filter(
       ({ callback, seen, sealed }) => sealed && !seen && (callback.callbackPayload || "{}") === grant.payload,
@@ -87,7 +90,7 @@ export class WorkflowInvariants {
     const done = of.find(({ members }) => !members.some((id) => leased(id) && !this.#again.has(id)));
     assert(
       of.length === 0 || done !== undefined,
-      `J12: ${jobId}, the callback of a batch, was leased while members were active`,
+      `batches: ${jobId}, the callback of a batch, was leased while members were active`,
     );
     if (done) done.seen = true;
   }

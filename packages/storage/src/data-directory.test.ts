@@ -70,7 +70,7 @@ describe("data directory", () => {
     }
   });
 
-  it("refuses a directory that lost a part (F6)", async () => {
+  it("refuses a directory that lost a part", async () => {
     const disk = new SimulatedDisk({ random: seededRandom(1) });
     const storage = await open(disk);
     await storage.log.append({ entries: sampleEntries(1, 3, 1) });

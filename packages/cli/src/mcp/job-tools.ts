@@ -139,7 +139,7 @@ export class JobTaskStore implements TaskStore {
     if (job === undefined) return undefined;
     const task = taskFields(job);
     if (job.state === "cancelled") return { ...task, status: "cancelled" };
-    // The specification reserves the status `failed` for protocol errors.
+    // The MCP specification reserves the status `failed` for protocol errors.
     if (job.state === "completed" || job.state === "dead")
       return { ...task, status: "completed", result: resultOf(job) };
     const inputRequests: InputRequests = {};

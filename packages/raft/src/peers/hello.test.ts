@@ -40,7 +40,7 @@ describe("HELLO", () => {
     expect(respond({ engineLevelMax: 1 })).toBe(Reason.TOO_OLD);
   });
 
-  test("the first reason counts, in the order of the specification", () => {
+  test("a wrong cluster is reported before a removal, and a removal before an old engine", () => {
     const everything = { clusterId: "f".repeat(32), shard: 1, engineLevelMax: 1 };
     expect(respond(everything, { membership: "removed" })).toBe(Reason.WRONG_CLUSTER);
     expect(respond({ engineLevelMax: 1 }, { membership: "removed" })).toBe(Reason.REMOVED);

@@ -25,10 +25,14 @@ export interface Search {
 }
 
 export const bugs = {
-  "answers before the sync": { seed: 5, kinds: ["blackout"], finding: /LogDamaged|RecoveryError|J1/ },
-  "copies without finished jobs": { seed: 2, kinds: ["disk"], finding: /ArchiveDamaged|J1/ },
+  "answers before the sync": { seed: 5, kinds: ["blackout"], finding: /LogDamaged|RecoveryError|durability: / },
+  "copies without finished jobs": { seed: 2, kinds: ["disk"], finding: /ArchiveDamaged|durability: / },
   "lost commands reported as failed": { seed: 37, kinds: ["kill", "slowDisk"], finding: /all its acks were refused/ },
-  "commands sent again under another ID": { seed: 2, kinds: ["kill", "slowDisk"], finding: /J2|J3/ },
+  "commands sent again under another ID": {
+    seed: 2,
+    kinds: ["kill", "slowDisk"],
+    finding: /(integrity|idempotency): /,
+  },
   "reads without a majority": { seed: 5, kinds: ["isolate", "heal"], finding: /a read saw entry/ },
   "votes with a damaged end of the log": { seed: 1, kinds: ["damage"], finding: /acknowledged entry/ },
   "newest commit index written with old entries": { seed: 13, kinds: ["kill", "slowDisk"], finding: /were committed/ },

@@ -136,7 +136,7 @@ describe("archive segments", () => {
       expect(Buffer.from(other.contentOf(path)).equals(disk.contentOf(path)), path).toBe(true);
   });
 
-  it("never answer wrongly after one flipped bit: refused by name, or the footer is made anew (F5)", async () => {
+  it("never answer wrongly after one flipped bit: refused by name, or the footer is made anew", async () => {
     const { disk, keeper } = await filled(1, 60, 3000);
     const random = seededRandom(11);
     const latest = new Map(keeper.written.map((written) => [written.seq, written]));

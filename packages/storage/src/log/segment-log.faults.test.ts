@@ -34,7 +34,7 @@ async function unsealed(
 }
 
 describe("segment log: torn ends", () => {
-  it("cuts the last record, torn at every byte, and keeps all before it (F4)", async () => {
+  it("cuts the last record, torn at every byte, and keeps all before it", async () => {
     const { disk, offsets, ends } = await unsealed(4);
     const last = offsets.length - 1;
     const whole = disk.contentOf(first).slice(0, segmentBytes);
@@ -133,7 +133,7 @@ describe("segment log: torn ends", () => {
   });
 });
 
-describe("segment log: bit rot and foreign files (F5, F6)", () => {
+describe("segment log: bit rot and foreign files", () => {
   it("one flipped bit anywhere is refused, cut with a report, or harmless; never a wrong answer", async () => {
     const { disk } = await unsealed(70, 300);
     const files = disk.files();

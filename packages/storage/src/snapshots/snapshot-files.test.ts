@@ -110,7 +110,7 @@ describe("snapshot files", () => {
     }
   });
 
-  it("one flipped bit anywhere is found before or while it is read (F5)", async () => {
+  it("one flipped bit anywhere is found before or while it is read", async () => {
     const disk = await made(1);
     await putSnapshot(new SnapshotFiles({ disk, identity: sampleIdentity }), 10, 1, sampleChunks(3, 300, 1));
     const [path] = disk.files();

@@ -45,7 +45,7 @@ function refusal(schema: Schema, json: string | Uint8Array): { error: string; fi
   throw new Error("it was accepted");
 }
 
-describe("names (spec/rest.md §1)", () => {
+describe("names", () => {
   test.each(["max_retries", "maxRetries", "MAX_RETRIES", "MaxRetries", "maxretries", "m\\u0061x_retries"])(
     "%s is max_retries",
     (name) => {

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { RpcError } from "../calls/handler.js";
 import { BodyError, errorText, restError } from "./errors.js";
 
-// spec/rest.md §4. Per line: code and reason of the refusal, refused_with_400 and error_code of the method, response.
+// Each line has an error's code and reason, the method's refused_with_400 and error_code, and the REST response.
 const table: [code: string, reason: string, with400: boolean, errorCode: string, status: number, restCode: string][] = [
   ["invalid_argument", "REQUIRED", false, "VALIDATION_ERROR", 400, "VALIDATION_ERROR"],
   ["invalid_argument", "INVALID_VALUE", false, "QUEUE_ERROR", 400, "VALIDATION_ERROR"],

@@ -1,4 +1,4 @@
-// Tests how a bulk action reads the archive records of its jobs and divides them into commands.
+// Tests that a bulk action resends the jobs that the engine returns, and reads large records a few at a time.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
