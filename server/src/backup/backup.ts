@@ -45,10 +45,10 @@ export async function* backupArchive(context: BackupDeps, caller: Caller): Async
   );
   try {
     const snapshotters = shards.map(({ snapshotter }) => snapshotter);
-    const begun = await Snapshotter.whenAllSettled(snapshotters, () => Promise.all(shards.map(begin)));
+    const firstPieces = await Snapshotter.whenAllSettled(snapshotters, () => Promise.all(shards.map(begin)));
     for (const [i, part] of parts.entries()) {
       sizes.push(0);
-      for (let bytes = begun[i]; bytes !== undefined; bytes = await part.next()) {
+      for (let bytes = firstPieces[i]; bytes !== undefined; bytes = await part.next()) {
         sizes[i] += bytes.length;
         for (let at = 0; at < bytes.length; at += pieceBytesMax) {
           failpoint("backup-piece");

@@ -37,12 +37,12 @@ export class FileValue {
   /** Scans a whole file, and returns its top-level fields that have one of these names. */
   static async ofFile(text: Buffer, names: ReadonlySet<string>, turn: Turn): Promise<JsonFields> {
     const cursor = cursorOn(text);
-    const found = await FileValue.membersAt(cursor, "", names, turn);
+    const found = await FileValue.fieldsAt(cursor, "", names, turn);
     if (cursor.peek() !== undefined) throw invalidJson();
     return found;
   }
 
-  private static async membersAt(
+  private static async fieldsAt(
     cursor: JsonCursor,
     field: string,
     names: ReadonlySet<string>,
@@ -67,7 +67,7 @@ export class FileValue {
   /** Reads the fields of an object that have one of these names. */
   fields(names: ReadonlySet<string>): Promise<JsonFields> {
     if (this.text[0] !== openBrace) throw this.wrong("must be an object");
-    return FileValue.membersAt(cursorOn(this.text), this.field, names, this.turn);
+    return FileValue.fieldsAt(cursorOn(this.text), this.field, names, this.turn);
   }
 
   /** Reads the items of a list. */

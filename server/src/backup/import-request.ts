@@ -22,7 +22,7 @@ const holdReasonBytesMax = 32 * 1024;
 const interruptedReason =
   "a step may have been interrupted before the export, and would run again with a new key. Check that it has not taken effect";
 /** This placeholder stands for a new job ID while the jobs are validated. */
-const idToCome = formatJobId(1, 1);
+const placeholderId = formatJobId(1, 1);
 
 /**
  * Returns the limits for an imported payload. They are higher than usual, because a chain adds the previous step's
@@ -103,7 +103,7 @@ export class ImportRequests {
   private parentOf(job: FileJob): string {
     const id = job.fields.string("parent_id");
     const parent = this.plan.find(job, id);
-    if (typeof parent !== "string") return parent.newId ?? idToCome;
+    if (typeof parent !== "string") return parent.newId ?? placeholderId;
     if (isJobIdText(id)) this.warnings.add(parent === "later" ? "laterParent" : "parent", job.value.field);
     return id;
   }
@@ -114,7 +114,7 @@ export class ImportRequests {
     if (lineage === undefined) return undefined;
     const ancestors = lineage.ancestors.map((id) => {
       const ancestor = this.plan.find(job, id);
-      return typeof ancestor === "string" ? id : (ancestor.newId ?? idToCome);
+      return typeof ancestor === "string" ? id : (ancestor.newId ?? placeholderId);
     });
     return toBinary(ExportedLineageSchema, { ...lineage, ancestors });
   }
@@ -131,7 +131,7 @@ export class ImportRequests {
     if (given.size > limits.dependsOnMax) throw job.value.wrong(`has more than ${limits.dependsOnMax} dependencies`);
     for (const id of given) {
       const other = this.plan.find(job, id);
-      if (typeof other !== "string") ids.push(other.newId ?? idToCome);
+      if (typeof other !== "string") ids.push(other.newId ?? placeholderId);
       else if (other === "completed" || unmet?.has(id) === false) continue;
       // Corvo 0.3 let jobs depend on strings that are not job IDs. Keeping one would get the whole file rejected.
       else if (!isJobIdText(id)) kinds.add("noId");

@@ -6,7 +6,7 @@ import type { BackupContent } from "@corvo/replica";
 type Keys = Pick<Engine, "apiKeys" | "authSecret">;
 
 const namesMax = 100;
-const opensServer =
+const authenticationOffWarning =
   "the backup was taken before the first API key was created, so authentication is off after the restore, unless the server's settings include an admin password or single sign-on";
 
 /** Collects what an operator must know about a backup while it is read. */
@@ -50,7 +50,7 @@ export class RestoreWarnings {
    * Returns the warnings. `replaced` is the state that the backup replaces, without which revoked keys cannot be found.
    */
   sentences(replaced?: Keys): string[] {
-    if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.others, opensServer];
+    if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.others, authenticationOffWarning];
     const valid = replaced && validKeys(replaced, this.clock.nowMs());
     const names = [...this.keys].filter(([hash]) => !valid?.has(hash)).map(([, name]) => name);
     if (names.length === 0) return [...this.others];

@@ -233,7 +233,7 @@ export async function fillDirectory<T>(dataDir: string, fill: Fill<T>): Promise<
     for (const name of await readdir(made)) if (name !== lockFile) await rm(join(made, name), { recursive: true });
     const found = await fill(made, `${made}-archive`);
     failpoint("restore-before-rename");
-    await takePlace(made, target);
+    await renameOverEmpty(made, target);
     failpoint("restore-after-rename");
     await syncDirectory(resolve(target, ".."));
     return found;
@@ -284,7 +284,7 @@ async function lockForRestore(directory: string): Promise<() => void> {
 }
 
 /** Renames a directory to one that is empty except for a lock. Fails if a server has started there in the meantime. */
-async function takePlace(made: string, target: string): Promise<void> {
+async function renameOverEmpty(made: string, target: string): Promise<void> {
   if (existsSync(join(target, lockFile))) {
     const unlock = await lockForRestore(target);
     await rm(join(target, lockFile));

@@ -13,7 +13,7 @@ export interface TlsFiles {
 }
 
 /** How often the files are checked for changes. Certificates are normally renewed days before they expire. */
-const lookIntervalMs = 10_000;
+const checkIntervalMs = 10_000;
 
 /** Returns the TLS files from the values of the flags, or undefined if TLS is off. */
 export function tlsFiles(values: Readonly<Record<string, string>>): TlsFiles | undefined {
@@ -59,7 +59,7 @@ export function watchCertificates(
   files: TlsFiles,
   log: Log,
   renew: (tls: PortTls) => void,
-  intervalMs = lookIntervalMs,
+  intervalMs = checkIntervalMs,
 ): () => void {
   const readFiles = (): string =>
     JSON.stringify(Object.values(files).map((path) => path && readFileSync(path, "latin1")));

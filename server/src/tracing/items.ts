@@ -23,13 +23,13 @@ const head = Buffer.from([0x82, 0x08, traceparentBytes]);
  * The last two bytes of that prefix. They start with a control character that JSON cannot contain, so searching for
  * them is fast.
  */
-const rare = head.subarray(1);
+const searchBytes = head.subarray(1);
 
 /** Calls Buffer's `indexOf` directly on the array, because creating a Buffer would take as long as the search. */
-const indexOfRare = (buf: Uint8Array, from: number): number => Buffer.prototype.indexOf.call(buf, rare, from);
+const indexOfContext = (buf: Uint8Array, from: number): number => Buffer.prototype.indexOf.call(buf, searchBytes, from);
 
 /** Returns false if it is certain that no item in this message has a trace context. */
-export const mayHaveContexts = (buf: Uint8Array): boolean => indexOfRare(buf, 0) >= 0;
+export const mayHaveContexts = (buf: Uint8Array): boolean => indexOfContext(buf, 0) >= 0;
 
 /** One false match per this many bytes makes searching as slow as decoding, so the search then gives up. */
 const bytesPerMiss = 64;
@@ -42,11 +42,14 @@ export function nextCarrier({ buf, starts, ends, count }: Items, from: number, s
   if (from >= count) return -1;
   let item = from;
   let misses = 0;
-  for (let at = indexOfRare(buf, starts[from]); at >= 0; at = indexOfRare(buf, Math.max(at + 1, starts[item]))) {
+  for (let at = indexOfContext(buf, starts[from]); at >= 0; at = indexOfContext(buf, Math.max(at + 1, starts[item]))) {
     while (item < count && ends[item] <= at) item++;
     if (item === count) return -1;
     if (at < starts[item]) continue;
-    if (buf[at - 1] === head[0] && (!sampledOnly || hasSampledFlag(buf[at + rare.length + traceparentBytes - 1])))
+    if (
+      buf[at - 1] === head[0] &&
+      (!sampledOnly || hasSampledFlag(buf[at + searchBytes.length + traceparentBytes - 1]))
+    )
       return item;
     if (++misses > 8 + (at - starts[from]) / bytesPerMiss) return item;
   }

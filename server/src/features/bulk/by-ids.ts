@@ -29,7 +29,7 @@ export interface Chosen {
 }
 
 /** The sequence number and the creation time that an ID encodes. A job has this ID only if both match. */
-interface Named {
+interface ParsedId {
   seq: number;
   seq40: number;
   createdMs: number;
@@ -47,7 +47,7 @@ export async function chosenByIds(
   ids: readonly string[],
 ): Promise<Chosen> {
   const { asked, named } = await whileWanted(call, readIds(reads, ids));
-  const found = inOrder(named) ? named : await ofJobs(reads, archive, named);
+  const found = inOrder(named) ? named : await keepExisting(reads, archive, named);
   return {
     seqs: Float64Array.from(found, ({ seq }) => seq),
     times: Float64Array.from(found, ({ createdMs }) => createdMs),
@@ -56,9 +56,12 @@ export async function chosenByIds(
 }
 
 /** Parses the IDs. Returns the number of distinct IDs, and those that could belong to a job, oldest first. */
-function* readIds(reads: Reads, ids: readonly string[]): Generator<void, { asked: number; named: readonly Named[] }> {
+function* readIds(
+  reads: Reads,
+  ids: readonly string[],
+): Generator<void, { asked: number; named: readonly ParsedId[] }> {
   const asked = new Set<string>();
-  const named: Named[] = [];
+  const named: ParsedId[] = [];
   for (const text of ids) {
     if (asked.has(text)) continue;
     asked.add(text);
@@ -74,15 +77,15 @@ function* readIds(reads: Reads, ids: readonly string[]): Generator<void, { asked
  * Reports whether the creation times rise with the sequence numbers, as they do for real jobs. If not, at least one ID
  * is invalid, and only reading the jobs shows which.
  */
-function inOrder(named: readonly Named[]): boolean {
+function inOrder(named: readonly ParsedId[]): boolean {
   return named.every(
     ({ seq, createdMs }, i) => i === 0 || (seq > named[i - 1].seq && createdMs >= named[i - 1].createdMs),
   );
 }
 
 /** Keeps only the IDs of jobs that exist and have the creation time that the ID encodes. */
-async function ofJobs(reads: Reads, archive: FinishedJobs, named: readonly Named[]): Promise<Named[]> {
-  const found: Named[] = [];
+async function keepExisting(reads: Reads, archive: FinishedJobs, named: readonly ParsedId[]): Promise<ParsedId[]> {
+  const found: ParsedId[] = [];
   const turn = new Turn();
   for (let from = 0; from < named.length; from += bulkBlockJobs) {
     const some = named.slice(from, from + bulkBlockJobs);

@@ -125,7 +125,7 @@ export async function itemsOf(
   const finished = requests.flatMap(({ seq }) => seq ?? []);
   const damaged = new Map<number, JobDamaged>();
   const onDamaged = (job: JobDamaged): void => void damaged.set(job.seq, job);
-  const { records, isAll } = await someRecords(replica, archive, work.verb, finished, onDamaged);
+  const { records, isAll } = await readRecordsUpToLimit(replica, archive, work.verb, finished, onDamaged);
   const needed = [...new Set([...records.values()].flatMap(({ dependencies }) => dependencies))];
   const facts = new Map(
     (needed.length === 0 ? [] : await finishedFacts(archive, needed, undefined, onDamaged)).map((one) => [
@@ -161,7 +161,7 @@ export async function itemsOf(
 type Records = Map<number, FinishedJob & { dependencies: readonly number[] }>;
 
 /** Reads records until they reach `readBytesMax`. If `isAll` is true, the remaining jobs have no record. */
-async function someRecords(
+async function readRecordsUpToLimit(
   { engine }: ChunkLog,
   archive: FinishedJobs,
   verb: Verb,

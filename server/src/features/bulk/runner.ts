@@ -16,7 +16,7 @@ import type { Log } from "../../util/log.js";
 import { type BulkWork, type ChunkLog, type Item, itemsOf, runChunk } from "./chunks.js";
 
 /** The delay after a step that has failed or made no progress. */
-const againMs = 500;
+const retryDelayMs = 500;
 /** A spread task waits this long whenever it is ahead of its schedule. */
 const spreadStepMs = 1000;
 
@@ -82,14 +82,14 @@ export class BulkRunner {
     for (;;) {
       const task = this.replica.engine.bulkTask(id);
       if (this.stopped || this.replica.frozen || task === undefined || task.state !== BulkState.running) return;
-      const room = roomOf(task, this.clock.nowMs());
+      const room = jobsDueNow(task, this.clock.nowMs());
       if (room <= 0) {
         await this.pause(spreadStepMs);
         continue;
       }
       try {
         if (task.spreadMs === 0) ahead = await this.step(task, ahead);
-        else await this.part(task, room);
+        else await this.spreadStep(task, room);
       } catch (cause) {
         ahead = undefined;
         if (this.stopped) return;
@@ -99,7 +99,7 @@ export class BulkRunner {
         });
       }
       // Without a delay, a block without progress would keep the event loop busy and block the server.
-      if (this.replica.engine.bulkTask(id)?.processed === task.processed) await this.pause(againMs);
+      if (this.replica.engine.bulkTask(id)?.processed === task.processed) await this.pause(retryDelayMs);
     }
   }
 
@@ -128,7 +128,7 @@ export class BulkRunner {
   }
 
   /** Executes the next jobs of a spread task. */
-  private async part(task: BulkTaskRecord, jobs: number): Promise<void> {
+  private async spreadStep(task: BulkTaskRecord, jobs: number): Promise<void> {
     const work = this.workOf(task, task.nextBlock);
     work.places.length = Math.min(work.places.length, jobs);
     await runChunk(this.replica, this.archive, work);
@@ -154,7 +154,7 @@ export class BulkRunner {
 }
 
 /** Returns how many more of a task's jobs may be processed now. */
-function roomOf({ spreadMs, createdMs, total, processed }: BulkTaskRecord, nowMs: number): number {
+function jobsDueNow({ spreadMs, createdMs, total, processed }: BulkTaskRecord, nowMs: number): number {
   if (spreadMs === 0) return total;
   const share = Math.min(1, (nowMs - createdMs + spreadStepMs) / spreadMs);
   return Math.ceil(share * total) - processed;

@@ -35,8 +35,8 @@ export async function advanceClock(
   const shards = replicas.map((replica): Clocked => ({ ...deps, replica }));
   const targetMs = clock.nowMs() + ms;
   for (;;) {
-    if (settle) await Promise.all(shards.map(settled));
-    await Promise.all(shards.map(decided));
+    if (settle) await Promise.all(shards.map(whenWorkersIdle));
+    await Promise.all(shards.map(whenApplied));
     const nextMs = Math.min(...replicas.map(({ engine }) => engine.nextTimerMs()), clock.nextMs);
     clock.moveTo(Math.min(nextMs, targetMs));
     await Promise.all(replicas.map((replica) => replica.call(internalCommand(Verb.TICK))));
@@ -46,11 +46,11 @@ export async function advanceClock(
 }
 
 /** Waits until every command has been applied and each schedule knows its next run. */
-async function decided({ replica, clock }: Clocked): Promise<void> {
+async function whenApplied({ replica, clock }: Clocked): Promise<void> {
   while (replica.serving && (replica.pending > 0 || replica.engine.asksForSlots)) await sleep(clock, 1);
 }
 
-async function settled(deps: Clocked): Promise<void> {
+async function whenWorkersIdle(deps: Clocked): Promise<void> {
   const { engine } = deps.replica;
   const startMs = deps.clock.monotonicMs();
   let seen = engine.appliedIndex;

@@ -29,7 +29,7 @@ export class EventBlock {
   private readonly jobs: Float64Array;
   private readonly queues: string[];
   private readonly forms = new Map<EventForm, Encoded>();
-  private readonly cutOut = new Map<string, Buffer>();
+  private readonly filtered = new Map<string, Buffer>();
   private byQueue: Map<string, number[]> | undefined;
   private byJob: Map<number, number[]> | undefined;
 
@@ -59,7 +59,7 @@ export class EventBlock {
   get bytes(): number {
     let sum = 0;
     for (const { bytes } of this.forms.values()) sum += bytes.length;
-    for (const bytes of this.cutOut.values()) sum += bytes.length;
+    for (const bytes of this.filtered.values()) sum += bytes.length;
     return sum;
   }
 
@@ -80,8 +80,8 @@ export class EventBlock {
     if (encoded === undefined) return undefined;
     if (from > 0 || filter.view !== undefined) return this.cut(form, encoded, matches, filter);
     const key = form + filter.key;
-    let bytes = this.cutOut.get(key);
-    if (bytes === undefined) this.cutOut.set(key, (bytes = this.cut(form, encoded, matches, filter)));
+    let bytes = this.filtered.get(key);
+    if (bytes === undefined) this.filtered.set(key, (bytes = this.cut(form, encoded, matches, filter)));
     return bytes;
   }
 

@@ -81,8 +81,9 @@ function textsOf(text: string): Texts {
 }
 
 /** Returns an event's data, or undefined if it has none or a restricted subscriber must not see it. */
-function dataOf(type: number, extra: EventExtra | undefined, some: boolean): Uint8Array | undefined {
-  if (extra === undefined || extra.data.length === 0 || (some && revealsOthers(type, extra.data))) return undefined;
+function dataOf(type: number, extra: EventExtra | undefined, isRestricted: boolean): Uint8Array | undefined {
+  if (extra === undefined || extra.data.length === 0 || (isRestricted && revealsOthers(type, extra.data)))
+    return undefined;
   return extra.data;
 }
 

@@ -105,7 +105,7 @@ export class EventHub {
   private msPerByte = msPerByteFirst;
   private loop = hooks.eventLoopUtilization();
   /** The full blocks by their number, in the order in which they were encoded. */
-  private readonly whole = new Map<number, EventBlock>();
+  private readonly fullBlocks = new Map<number, EventBlock>();
   private bytesKept = 0;
   private mergeSeq = 0;
   /** The newest events, which do not fill a block yet. */
@@ -197,7 +197,7 @@ export class EventHub {
     if (this.all.size > 0) return;
     this.stopChecks?.();
     this.stopChecks = undefined;
-    this.whole.clear();
+    this.fullBlocks.clear();
     this.bytesKept = 0;
     this.head = undefined;
   }
@@ -246,7 +246,7 @@ export class EventHub {
     // CPU time caps the measurement, because other processes may have used much of the elapsed time.
     const cpu = process.cpuUsage(startCpu);
     const spentMs = Math.min(endMs - startMs, (cpu.user + cpu.system) / 1000);
-    this.learn(this.counters.sentBytes - sentBefore, spentMs);
+    this.updateByteCost(this.counters.sentBytes - sentBefore, spentMs);
     const costMs = spentMs + this.owedMs;
     this.owedMs = 0;
     this.counters.busyMs += costMs;
@@ -264,7 +264,7 @@ export class EventHub {
   }
 
   /** Updates the estimated cost of a byte. Runs that sent little data are too imprecise, and are ignored. */
-  private learn(bytes: number, spentMs: number): void {
+  private updateByteCost(bytes: number, spentMs: number): void {
     if (bytes < 256 * 1024) return;
     this.msPerByte += (Math.min(spentMs / bytes, msPerByteMax) - this.msPerByte) / 16;
   }
@@ -348,16 +348,16 @@ export class EventHub {
     const first = number * blockEvents;
     const last = first + blockEvents - 1;
     if (last <= events.lastSeq) {
-      const known = this.whole.get(number);
+      const known = this.fullBlocks.get(number);
       if (known !== undefined && known.firstSeq <= seq) return known;
       const made = new EventBlock(events, Math.max(first, events.firstSeq), form, last);
       if (known !== undefined) this.bytesKept -= known.bytes;
-      this.whole.set(number, made);
+      this.fullBlocks.set(number, made);
       this.bytesKept += made.bytes;
-      for (const [oldest, block] of this.whole) {
+      for (const [oldest, block] of this.fullBlocks) {
         if (this.bytesKept <= blocksBytesMax || block === made) break;
         this.bytesKept -= block.bytes;
-        this.whole.delete(oldest);
+        this.fullBlocks.delete(oldest);
       }
       return made;
     }

@@ -21,7 +21,7 @@ interface Subscriber extends Omit<Subscription, "createdBy" | "renewedBy"> {
 }
 
 /** After reloading the subscriptions, the notifier waits this many times as long before it reloads them again. */
-const readShare = 20;
+const reloadPauseFactor = 20;
 const subscribeAccess = accessOf(SubscriptionService.method.createSubscription, restExtensions);
 
 /**
@@ -167,7 +167,7 @@ export class ReadyNotifier {
     }
     for (const id of this.notifiedMs.keys()) if (!this.byId.has(id)) this.notifiedMs.delete(id);
     this.turns.clear();
-    this.readAgainMs = clock.monotonicMs() + (clock.monotonicMs() - startMs) * readShare;
+    this.readAgainMs = clock.monotonicMs() + (clock.monotonicMs() - startMs) * reloadPauseFactor;
   }
 
   /** Chooses every subscriber with the mode `fanout`, one of each group, and one of those with the mode `hash`. */
@@ -178,23 +178,23 @@ export class ReadyNotifier {
     for (const one of subscribers)
       if (one.mode === "group") put(groups, one.groupId, one);
       else (one.mode === "hash" ? hashed : chosen).push(one);
-    for (const [groupId, nodes] of groups) {
+    for (const [groupId, candidates] of groups) {
       const key = `${queue} ${groupId}`;
       const turn = this.turns.get(key) ?? 0;
       this.turns.set(key, turn + 1);
-      chosen.push(this.freeFrom(nodes, turn));
+      chosen.push(this.firstAvailable(candidates, turn));
     }
-    if (hashed.length > 0) chosen.push(this.freeFrom(hashed, Math.floor(this.deps.nowMs() / 60_000)));
+    if (hashed.length > 0) chosen.push(this.firstAvailable(hashed, Math.floor(this.deps.nowMs() / 60_000)));
     return chosen;
   }
 
   /** Returns the first subscriber from `start` on that may be notified now, or the one at `start` if none may. */
-  private freeFrom(nodes: readonly Subscriber[], start: number): Subscriber {
-    for (let i = 0; i < nodes.length; i++) {
-      const one = nodes[(start + i) % nodes.length];
+  private firstAvailable(candidates: readonly Subscriber[], start: number): Subscriber {
+    for (let i = 0; i < candidates.length; i++) {
+      const one = candidates[(start + i) % candidates.length];
       if (this.waitMs(one) <= 0) return one;
     }
-    return nodes[start % nodes.length];
+    return candidates[start % candidates.length];
   }
 
   /** Returns the time until a subscriber may be notified again. */

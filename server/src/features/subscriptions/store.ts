@@ -66,7 +66,7 @@ export async function addSubscription(
   const who = principalOf(call);
   const id = randomUUID();
   const text = JSON.stringify({ ...spec, createdBy: authorOf(who), keyHash: keyHashOf(who) } satisfies Subscription);
-  const expiresMs = endOf(deps.nowMs(), ttlSeconds, who);
+  const expiresMs = expiryOf(deps.nowMs(), ttlSeconds, who);
   await putDocument(deps, call, { name: subscriptionPrefix + id, text, expiresMs, validateOnly });
   return { id, expiresMs };
 }
@@ -86,7 +86,7 @@ export async function renewSubscription(
   const found = readsOf(deps, call).document(name);
   if (found === undefined) return undefined;
   const text = JSON.stringify({ ...subscriptionIn(found), renewedBy: authorOf(who), keyHash: keyHashOf(who) });
-  const expiresMs = endOf(deps.nowMs(), ttlSeconds, who);
+  const expiresMs = expiryOf(deps.nowMs(), ttlSeconds, who);
   try {
     // The write names the revision that it replaces, so that it cannot bring back a subscription that is being deleted.
     await putDocument(deps, call, { name, text, expiresMs, replaces: found.revision, validateOnly });
@@ -127,7 +127,7 @@ export function tenantPrefix(queue: string): string {
  * shortens it below the default lifetime, because codeQ workers renew at fixed intervals and replace their tokens only
  * when these expire.
  */
-function endOf(nowMs: number, ttlSeconds: number, who: Principal | undefined): number {
+function expiryOf(nowMs: number, ttlSeconds: number, who: Principal | undefined): number {
   const after = (seconds: number): number => Math.ceil(nowMs / 1000 + seconds) * 1000;
   const validMs = Math.min(who?.identity.expiresAtMs || Infinity, who?.session?.expiresAtMs ?? Infinity);
   const wantedMs = after(Math.min(ttlSeconds > 0 ? ttlSeconds : ttlSecondsDefault, ttlSecondsMax));

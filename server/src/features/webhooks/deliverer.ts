@@ -216,7 +216,7 @@ export class WebhookDeliverer {
 
   private receiverOf({ serial, url, namespace: given }: WebhookRecord, delivery: number): Receiver {
     const own = url === "" ? this.o.engine.webhookDelivery(delivery)?.url : undefined;
-    const key = own === undefined ? String(serial) : `${serial} ${serverOf(own)}`;
+    const key = own === undefined ? String(serial) : `${serial} ${hostOf(own)}`;
     let receiver = this.receivers.get(key);
     if (receiver === undefined) {
       const namespace = isOther(given) ? given : "";
@@ -287,17 +287,17 @@ export class WebhookDeliverer {
     const hook = this.hooks.get(receiver.webhook)!;
     if (event === undefined || event.dead) return this.next(receiver, line);
     // A disabled webhook keeps its pending deliveries. Test events are sent anyway.
-    if (!hook.enabled && event.type !== "webhook_test") return this.again(receiver, line, 5000);
-    let message = this.usual(hook, event);
+    if (!hook.enabled && event.type !== "webhook_test") return this.retryAfter(receiver, line, 5000);
+    let message = this.eventMessage(hook, event);
     let result: PostResult;
     try {
       const isCallback = event.url !== "";
       const secret = isCallback && hook.secret === "" ? await this.o.ensureCallbackSecret(hook.namespace) : hook.secret;
       if (this.stopped) return;
-      if (isCallback && secret === "") return this.again(receiver, line, 1000);
+      if (isCallback && secret === "") return this.retryAfter(receiver, line, 1000);
       const own = isCallback ? await this.o.callback?.(event) : undefined;
       if (this.stopped) return;
-      if (typeof own === "number") return this.again(receiver, line, own);
+      if (typeof own === "number") return this.retryAfter(receiver, line, own);
       message = own ?? message;
       this.counters.attempts++;
       const signature = signatureHeaders(secret, event.eventId, message.body, nowMs());
@@ -321,7 +321,7 @@ export class WebhookDeliverer {
     if (error === "") this.counters.delivered++;
     else {
       this.counters.failed++;
-      if (!dead) return this.again(receiver, line, message.retryMs(first.attempts));
+      if (!dead) return this.retryAfter(receiver, line, message.retryMs(first.attempts));
       this.counters.dead++;
       this.o.log.warn("giving up on a webhook delivery; check the endpoint", {
         webhook_id: hook.id,
@@ -333,7 +333,7 @@ export class WebhookDeliverer {
   }
 
   /** Builds the message for an event in Corvo's standard webhook format. */
-  private usual(hook: WebhookRecord, event: WebhookDeliveryRecord): Message {
+  private eventMessage(hook: WebhookRecord, event: WebhookDeliveryRecord): Message {
     return {
       url: event.url === "" ? hook.url : event.url,
       headers: headersOf(hook, event),
@@ -351,7 +351,7 @@ export class WebhookDeliverer {
     else receiver.lines.delete(line.jobSeq);
   }
 
-  private again(receiver: Receiver, line: Line, waitMs: number): void {
+  private retryAfter(receiver: Receiver, line: Line, waitMs: number): void {
     line.cancelRetry = this.o.clock.after(waitMs, () => {
       line.cancelRetry = undefined;
       line.busy = false;
@@ -380,7 +380,7 @@ export class WebhookDeliverer {
 }
 
 /** Returns a URL's host and port. Callbacks to the same host and port usually fail together. */
-function serverOf(url: string): string {
+function hostOf(url: string): string {
   return URL.canParse(url) ? new URL(url).host : "";
 }
 
