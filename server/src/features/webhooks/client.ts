@@ -31,6 +31,7 @@ const responseBytesMax = 64 * 1024;
 /** The maximum number of informational (1xx) responses to a request, which no other limit counts. */
 const interimMax = 10;
 
+/** Reports that a request was blocked because its address is not public. */
 class PrivateAddress extends Error {
   constructor(address: string) {
     super(privateHostText(address));
