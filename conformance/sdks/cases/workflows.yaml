@@ -159,11 +159,11 @@
     - fetch: { queues: [=q], count: 9, waitMs: 0 }
       gives: { jobs: [{ payload: 2 }] }
 
-- name: a step completes its job and adds others at once
+- name: a commit completes its job and adds others at once
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, result: { pages: 2 }, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2 }] }
+    - commit: { id: $job.id, fence: $job.fence, result: { pages: 2 }, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2 }] }
       gives: { state: completed, jobIds: [$any, $any] }
     - job: { id: $job.id }
       gives: { state: completed, result: { pages: 2 } }
@@ -173,33 +173,33 @@
     - job: { id: $pages.jobs.0.id }
       gives: { parentId: $job.id }
 
-- name: a step with one wrong job does nothing
+- name: a commit with one wrong job does nothing
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2, options: { uniqueKey: $long:256 } }] }
+    - commit: { id: $job.id, fence: $job.fence, jobs: [{ queue: =pages, payload: 1 }, { queue: =pages, payload: 2, options: { uniqueKey: $long:256 } }] }
       fails: TOO_LARGE|INVALID_ARGUMENT
     - job: { id: $job.id }
       gives: { state: active }
     - fetch: { queues: [=pages], waitMs: 0 }
       gives: { jobs: [] }
 
-- name: a step can keep its job
+- name: a commit can keep its job
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, keep: true, checkpoint: { page: 2 }, jobs: [{ queue: =pages, payload: 1 }] }
+    - commit: { id: $job.id, fence: $job.fence, keep: true, checkpoint: { page: 2 }, jobs: [{ queue: =pages, payload: 1 }] }
       gives: { state: active }
     - job: { id: $job.id }
       gives: { state: active, checkpoint: { page: 2 } }
 
-- name: a step with a request id adds its jobs once
+- name: a commit with a request id adds its jobs once
   steps:
     - make: { queue: =q, is: active }
       as: job
-    - step: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
+    - commit: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
       as: one
-    - step: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
+    - commit: { id: $job.id, fence: $job.fence, requestId: =r, jobs: [{ queue: =pages, payload: 1 }] }
       gives: { jobIds: [$one.jobIds.0] }
     - fetch: { queues: [=pages], count: 9, waitMs: 0 }
       gives: { jobs: [{}] }

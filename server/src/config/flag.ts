@@ -22,6 +22,8 @@ export interface ServerFlag {
    * flag differs from its default.
    */
   ignored?: string;
+  /** Leaves the flag out of the help and the reference. Set it if only tests or scripts for Corvo 0.3 use the flag. */
+  hidden?: boolean;
 }
 
 export function environmentName(flag: ServerFlag): string {
