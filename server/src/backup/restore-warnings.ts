@@ -6,17 +6,20 @@ import type { BackupContent } from "@corvo/replica";
 type Keys = Pick<Engine, "apiKeys" | "authSecret">;
 
 const namesMax = 100;
-const opensServer =
+const authenticationOffWarning =
   "the backup was taken before the first API key was created, so authentication is off after the restore, unless the server's settings include an admin password or single sign-on";
 
 /** Collects what an operator must know about a backup while it is read. */
 export class RestoreWarnings {
   private keys = new Map<string, string>();
   private hadKeys = false;
-  /** Warnings that are not about keys. A set, because a backup can be read more than once. */
+  /** The warnings that are not about keys. They are kept in a set, because a backup can be read more than once. */
   private readonly others = new Set<string>();
 
-  /** Only for a restore without a server: no request may give a server a state that it cannot rely on. */
+  /**
+   * Only an offline restore may set `acceptsInconsistent`, because no request may give a running server an inconsistent
+   * state.
+   */
   constructor(
     private readonly acceptsInconsistent = false,
     private readonly clock: Clock = systemClock,
@@ -47,7 +50,7 @@ export class RestoreWarnings {
    * Returns the warnings. `replaced` is the state that the backup replaces, without which revoked keys cannot be found.
    */
   sentences(replaced?: Keys): string[] {
-    if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.others, opensServer];
+    if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.others, authenticationOffWarning];
     const valid = replaced && validKeys(replaced, this.clock.nowMs());
     const names = [...this.keys].filter(([hash]) => !valid?.has(hash)).map(([, name]) => name);
     if (names.length === 0) return [...this.others];
@@ -60,7 +63,7 @@ export class RestoreWarnings {
   }
 }
 
-/** True once there has been an enabled key. */
+/** Reports whether the server has ever had an enabled API key. */
 function hadKeys(engine: Keys): boolean {
   return engine.authSecret()?.hadKeys === true;
 }
