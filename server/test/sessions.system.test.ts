@@ -214,13 +214,23 @@ describe("a session", () => {
     expect([response.status, response.headers.get("set-cookie")]).toEqual([401, null]);
   });
 
-  it("survives a restart, but not another password", async () => {
+  it("survives a restart, but not another password, even if that is changed back", async () => {
     const { cookie } = await signIn("secret");
+    const admin = server.rest.with({ "x-api-key": "secret" });
+    const id = await admin.add("tokens");
+    const { token } = (await admin.post(`jobs/${id}/tokens`, { signals: ["go"] })).json;
+    const useToken = async () =>
+      (await server.rest.with({ "x-api-key": token }).post("signals", { job_id: id, name: "go" })).status;
+    await server.advance(1000);
     await server.stop();
     server = await serve({ ...withoutSearch, "admin-password": "secret" }, dir);
-    expect(await whoIs({ cookie })).toBe("admin");
-    await server.stop();
-    server = await serve({ ...withoutSearch, "admin-password": "another" }, dir);
-    expect(await whoIs({ cookie })).toContain("session has expired or was signed out");
+    expect([await whoIs({ cookie }), await useToken()]).toEqual(["admin", 200]);
+    for (const password of ["another", "secret"]) {
+      await server.stop();
+      server = await serve({ ...withoutSearch, "admin-password": password }, dir);
+      expect(await whoIs({ cookie })).toContain("session has expired or was signed out");
+      expect(await useToken()).toBe(401);
+    }
+    expect(await whoIs({ cookie: (await signIn("secret")).cookie })).toBe("admin");
   });
 });

@@ -8,6 +8,7 @@ import { clusterStatus } from "../api/services/cluster.js";
 import type { ClusterServiceDeps, ServiceDeps } from "../api/services/deps.js";
 import { searchService } from "../api/services/search.js";
 import { Guard, type GuardOptions } from "../auth/guard.js";
+import { passwordSinceMs } from "../auth/password-since.js";
 import { limitNames } from "../auth/principal.js";
 import { ProtectedMode } from "../auth/protected-mode.js";
 import { signingKeysOf } from "../auth/signing-keys.js";
@@ -113,6 +114,7 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   await keepLastBackupTime(reports, options.dataDir, clock.nowMs(), log);
   const guard = createGuard(first, options, log, {
     ssoSinceMs,
+    passwordSinceMs: await passwordSinceMs(options.dataDir, options.adminPassword, nowOf(options)(), log),
     signingKeys,
     mayBeRevoked: firstCopy && mayBeRevoked,
   });
@@ -195,7 +197,7 @@ function createGuard(
   { replica, relay }: Shard,
   options: ServerOptions,
   log: Log,
-  more: Pick<GuardOptions, "ssoSinceMs" | "signingKeys" | "mayBeRevoked">,
+  more: Pick<GuardOptions, "ssoSinceMs" | "passwordSinceMs" | "signingKeys" | "mayBeRevoked">,
 ): Guard {
   return new Guard({
     engine: replica.engine,

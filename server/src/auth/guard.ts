@@ -45,6 +45,8 @@ export interface GuardOptions extends CallLimitOptions {
   sso: SsoSettings;
   /** When the flags in `sso` were last changed, in Unix milliseconds. */
   ssoSinceMs: number;
+  /** When the admin password was last changed, in Unix milliseconds. */
+  passwordSinceMs: number;
   /** The keys that sign sessions and job tokens, as returned by `signingKeysOf`. */
   signingKeys: readonly Uint8Array[];
   /** Decides which requests are accepted while authentication is off. Without it, all requests are. */
@@ -113,7 +115,7 @@ export class Guard {
     this.providerWaits = new ProviderWaits(limitNames(trustedProxies));
     this.sso = new SingleSignOn({ engine, flags, trustedProxies, nowMs, waits: this.providerWaits });
     this.signing = new SigningKeys(this.directory, options.signingKeys);
-    this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options.ssoSinceMs, this.signing);
+    this.sessions = new Sessions(engine, this.directory, this.sso, nowMs, options, this.signing);
     this.jobTokens = new JobTokens(this.directory, this.sessions, this.signing);
     this.changes = new AccessChanges(options.clock);
     this.audit = new AuditLog(options.auditTo, options.clock, options.onError);

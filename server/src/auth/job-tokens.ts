@@ -22,6 +22,8 @@ interface Claims extends JobToken {
   namespace: string;
   /** The token's creator, in the form of `Session.subject`. It is empty if authentication was off. */
   subject: string;
+  /** When the token was created, in Unix milliseconds. */
+  createdMs: number;
   /** The creator's session, if it had one. */
   session?: { id: string; expiresAtMs: number };
 }
@@ -51,6 +53,7 @@ export class JobTokens {
       expiresAtMs,
       namespace,
       subject: signedIn?.subject ?? subjectOf(identity),
+      createdMs: this.sessions.nowMs(),
       session: signedIn && { id: signedIn.id, expiresAtMs: signedIn.expiresAtMs },
     };
     const body = Buffer.from(JSON.stringify(claims)).toString("base64url");

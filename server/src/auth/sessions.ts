@@ -43,9 +43,9 @@ export class Sessions {
     private readonly engine: Engine,
     private readonly directory: Directory,
     private readonly sso: SingleSignOn,
-    private readonly nowMs: () => number,
-    /** Single sign-on users who signed in before this time must sign in again. */
-    private readonly ssoSinceMs: number,
+    readonly nowMs: () => number,
+    /** Users who signed in before the single sign-on flags or the admin password last changed must sign in again. */
+    private readonly changes: { ssoSinceMs: number; passwordSinceMs: number },
     private readonly keys: SigningKeys,
   ) {}
 
@@ -118,10 +118,17 @@ export class Sessions {
     return identity === undefined ? sessionEnded() : { session, identity };
   }
 
-  identityOf({ subject, expiresAtMs }: Pick<Session, "subject" | "expiresAtMs">, wanted: string): Identity | undefined {
-    if (subject === passwordSubject) return this.directory.passwordIdentity;
+  /** Returns the identity behind a session, or behind a job token without a session, which has `createdMs`. */
+  identityOf(
+    { subject, expiresAtMs, createdMs }: Pick<Session, "subject" | "expiresAtMs"> & { createdMs?: number },
+    wanted: string,
+  ): Identity | undefined {
+    if (subject === passwordSubject) {
+      const isOutdated = (createdMs ?? expiresAtMs - sessionMs) < this.changes.passwordSinceMs;
+      return isOutdated ? undefined : this.directory.passwordIdentity;
+    }
     if (!subject.startsWith(ssoSubject)) return this.directory.identityOf(subject);
-    if (expiresAtMs - this.sso.settings.sessionMs < this.ssoSinceMs) return undefined;
+    if (expiresAtMs - this.sso.settings.sessionMs < this.changes.ssoSinceMs) return undefined;
     const person: SsoUser = JSON.parse(Buffer.from(subject.slice(ssoSubject.length), "base64url").toString());
     return this.sso.identityOf({ person, expiresAtMs, settings: this.sso.settings }, wanted);
   }
@@ -138,7 +145,7 @@ export class Sessions {
    * sign-on settings, or a key's serial number and how often the key was disabled.
    *
    * A key that is deleted and created again has a new serial number, and stored settings that are changed back have a
-   * new time, so neither revives old sessions.
+   * new time, so neither revives old sessions. For flags that are changed back, `identityOf` compares the times.
    */
   markOf(subject: string): string {
     if (subject === passwordSubject) return this.directory.passwordMark;
