@@ -80,6 +80,15 @@ describe.each(allLayouts)("$name", (layout) => {
     expect((await scoped.get("jobs/idempotency:pay")).json.error).toContain("several queues");
   });
 
+  it("does not release the idempotency key of a finished job that was moved out of the caller's reach", async () => {
+    const scoped = await withKey({ name: "mover", queue_scope: "orders" });
+    const id = await scoped.add("orders", { idempotency_key: "moved" });
+    await rest.post(`jobs/${id}/move`, { queue: "review" });
+    await rest.post(`jobs/${id}/cancel`, {});
+    expect((await scoped.delete("jobs/idempotency:moved")).json.error).toContain("No job was found");
+    expect((await scoped.post("enqueue", { queue: "orders", idempotency_key: "moved" })).json.job_id).toBe(id);
+  });
+
   it("binds a job token to the job and not to its key", async () => {
     const id = await rest.add("tokens", { idempotency_key: "token" });
     const { token } = (await rest.post("jobs/idempotency:token/tokens", { signals: ["go"] })).json;

@@ -336,6 +336,13 @@ export function visibleRecord(s: State, r: RecordHead, segment: number, offset: 
   return recordState(s, r.seq, findQueueByFullName(s, r.buf, r.queueStart, r.queueEnd), r.state, segment, offset);
 }
 
+/** Reports whether a record's job still exists, but in a queue that the tenant cannot access. */
+export function isRecordOutOfReach(s: State, r: RecordHead, segment: number, offset: number): boolean {
+  const queue = findQueueUnchecked(s, serverTenant, r.buf, r.queueStart, r.queueEnd);
+  if (queue === undefined || canAccess(s.tenant, queue)) return false;
+  return recordState(s, r.seq, queue, r.state, segment, offset) !== 0;
+}
+
 /** Works like `visibleRecord`, for a caller that has already looked up the record's queue. */
 export function recordState(
   s: State,

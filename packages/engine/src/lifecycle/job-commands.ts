@@ -29,6 +29,7 @@ import { attachRecords, detachRecords } from "../core/owned-records.js";
 import {
   createQueue,
   findJobByIdOrKey,
+  isRecordOutOfReach,
   liveJobRow,
   notFound,
   notLive,
@@ -325,6 +326,9 @@ function deleteJob(s: State, c: Command): Refusal | undefined {
     return refusal;
   }
   const { row, state } = job;
+  // A job that was moved out of the caller's reach keeps its key, or the caller could make its work run again.
+  if (state === 0 && row === notLive && c.hasRecord && isRecordOutOfReach(s, archivedJob, c.segment, c.offset))
+    return jobNotFound(job);
   const key = isJobKey(job.id) ? parseJobKey(job.id) : undefined;
   const hasReleasedKey = key !== undefined && !isRefusal(key) && s.hooks.deletingByKey.first(always, s, key);
   if (state === 0) {

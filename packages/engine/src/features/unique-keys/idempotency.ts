@@ -51,7 +51,7 @@ export function isHeld(s: State, lock: number): boolean {
   const row = table.has(lock, Mark.followsJob) ? liveJobRow(s, table.seq(lock)) : -1;
   if (row === -1) return isInFirstDay(s, lock);
   // The job of a cleared queue counts as deleted, although its row is freed later.
-  return isVisible(s, row) || (s.jobs.startedMs(row) !== 0 && isInFirstDay(s, lock));
+  return isVisible(s, row) || ((s.jobs.startedMs(row) !== 0 || table.has(lock, Mark.started)) && isInFirstDay(s, lock));
 }
 
 /** Gives a request's key to a job. Pass `row` if the request has created that job. */
@@ -95,8 +95,10 @@ export function retakeIdempotencyKey(
   const table = locks.of(s);
   const marks = Mark.followsJob | (job.jobFlags & hasKeyInQueue ? 0 : Mark.allQueues);
   const lock = ownLock(s, job.seq, r, queue);
-  if (lock === undefined) put(s, job, r, queue, marks);
-  else table.keepUntil(lock, s.logTimeMs + dayMs, marks);
+  if (lock === undefined) return put(s, job, r, queue, marks);
+  // A key outlives the deletion of its job only if the job had started.
+  const hasStarted = table.has(lock, Mark.started) || !table.has(lock, Mark.followsJob | Mark.remembered);
+  table.keepUntil(lock, s.logTimeMs + dayMs, marks | (hasStarted ? Mark.started : 0));
 }
 
 export function finishIdempotencyKey(s: State, row: number, r: EnqueueRequestReader, hasFailed: boolean): void {
@@ -118,7 +120,8 @@ export function dropIdempotencyKey(
   const table = locks.of(s);
   const lock = ownLock(s, seq, r, queue);
   if (lock === undefined) return;
-  if (hasStarted && isInFirstDay(s, lock)) table.update(lock, table.marks(lock) & Mark.allQueues);
+  if ((hasStarted || table.has(lock, Mark.started)) && isInFirstDay(s, lock))
+    table.update(lock, table.marks(lock) & Mark.allQueues);
   else table.remove(lock);
 }
 

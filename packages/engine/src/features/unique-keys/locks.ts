@@ -41,6 +41,8 @@ export enum Mark {
   overdue = 8,
   /** The idempotency key applies to all queues of its namespace. */
   allQueues = 16,
+  /** The job had started before it was deleted and undeleted. An outdated copy of the job may not show that. */
+  started = 32,
 }
 
 /** Separates an idempotency key from its queue's name. This byte cannot occur in UTF-8. */
