@@ -64,3 +64,19 @@ it("a frame whose jobs were refused gets its first leases again when there is ro
   expect((await send(server, { ...frame, retryId: "next" })).enqueueOutcomes).toEqual([EnqueueOutcome.PENDING]);
   await server.stop();
 });
+
+it("a request that is repeated after the payload limit was lowered is not reported as too large", async () => {
+  const job = { queue: "work", payloadJson: JSON.stringify("x".repeat(2000)) };
+  const reasons = async (server: TestServer, id: string) => {
+    const { frameError, enqueueErrors } = await send(server, { retryId: id, enqueues: [job] });
+    const { json } = await server.rest.post("enqueue", { queue: "work", payload: "x".repeat(2000), request_id: id });
+    return [(frameError ?? enqueueErrors[0])?.reason, json.reason];
+  };
+  const first = await start();
+  expect(await reasons(first, "stored")).toEqual([undefined, undefined]);
+  await first.stop();
+  const second = await serve({ "max-payload-size": "1024", "read-view": "false" }, first.dir);
+  expect(await reasons(second, "stored")).toEqual(["REQUEST_ID_REUSED", "REQUEST_ID_REUSED"]);
+  expect(await reasons(second, "new")).toEqual(["PAYLOAD_TOO_LARGE", "PAYLOAD_TOO_LARGE"]);
+  await second.stop();
+});

@@ -64,5 +64,6 @@ export { joinedResponses, type Remainder } from "./lifecycle/partial-commands.js
 export type { JobBrief, JobRecord } from "./lifecycle/read-jobs.js";
 export type { MarkedJob, MeasuredQueue, QueueActivity, QueueRecord, WorkerRecord } from "./lifecycle/read-queues.js";
 export type { ParsedId } from "./lifecycle/reads.js";
+export { requestIdReused } from "./lifecycle/request-ids.js";
 export { suspendedFlag } from "./lifecycle/suspension.js";
 export { isQuery, type Reads } from "./reads.js";

@@ -62,7 +62,7 @@ async function send(req: NodeRequest, stream: ClientHttp2Stream): Promise<void> 
 
 const leaderGone = (): RpcError => rejected("NOT_LEADER", "The leader has changed. Try again.", { retryAfterMs: 100 });
 /** Unlike `NOT_LEADER`, this does not promise that nothing has happened. Its code still makes clients reconnect. */
-const connectionLost = (): RpcError =>
+export const connectionLost = (): RpcError =>
   rejected(
     "UNAVAILABLE",
     "The connection to the leader broke. The request may have taken effect, so check before you repeat a write.",

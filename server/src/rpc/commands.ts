@@ -10,6 +10,7 @@ import {
   toBinary,
 } from "@bufbuild/protobuf";
 import type { HandlerContext as ConnectContext } from "@connectrpc/connect";
+import { requestIdReused } from "@corvo/engine";
 import type { commandTable } from "@corvo/gen/corvo/commands.js";
 import { LimitService } from "@corvo/gen/corvo/v1/limit_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
@@ -173,7 +174,12 @@ export function validated(
   checkedJson?: CheckedJson,
 ): { command: Command; valid: ValidRequest } {
   const valid = validate(deps, call, rule, request, checkedJson);
-  if (isRefusal(valid)) throw toRpcError(valid);
+  if (isRefusal(valid)) {
+    // An earlier copy of the request may have passed under other flags, so this error must not say that nothing was added.
+    const dependsOnFlags = valid.reason === "PAYLOAD_TOO_LARGE" || valid.field?.endsWith("callback_url");
+    const wasExecuted = dependsOnFlags && deps.replica.engine.remembers(rule.verb, callerOf(call).namespace, request);
+    throw toRpcError(wasExecuted ? requestIdReused() : valid);
+  }
   if (valid.warning !== undefined) call.addHeader("corvo-warning", valid.warning);
   if (tracing.jobs !== undefined && rule.verb === Verb.ACK_BATCH)
     traceAcks(tracing.jobs, call, readsOf(deps, call), valid.body);

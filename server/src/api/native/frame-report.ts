@@ -101,6 +101,11 @@ export class FrameReport {
     return this.check.dependsOn;
   }
 
+  /** Reports whether validation has removed a new job from the frame. */
+  get hasInvalidJobs(): boolean {
+    return this.rejectedEnqueues.length > 0;
+  }
+
   /** Reports whether the frame adds jobs. */
   get adds(): boolean {
     return this.enqueues > 0;

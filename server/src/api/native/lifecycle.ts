@@ -2,7 +2,7 @@
 // gets one response, in order. This file also paces the streams and limits how many frames are in flight.
 
 import { create, toBinary } from "@bufbuild/protobuf";
-import type { Reads } from "@corvo/engine";
+import { type Reads, requestIdReused } from "@corvo/engine";
 import { LifecycleStreamRequestSchema, LifecycleStreamResponseSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { FrameCheck, type Refusal, refuse, requestHash, sleep, Verb } from "@corvo/protocol";
 import { type Command, chooseQueues, type Reply, type WaitingFetch } from "@corvo/replica";
@@ -185,6 +185,9 @@ class LifecycleStream implements BidiStream {
     try {
       if (!report.hasWork && report.jobsRejected && this.rejectsWholeFrame(report, report.jobsRejected))
         return await this.respond(report, report.rejectionResponse(report.jobsRejected));
+      // An earlier copy of the frame may have added these jobs under other limits.
+      if (!report.hasWork && report.hasInvalidJobs && this.wasExecuted(report))
+        return await this.respond(report, report.rejectionResponse(requestIdReused()));
       if (report.watchedRevision !== undefined) return await this.watchLeases(report, report.watchedRevision);
       if (!report.hasWork) return await this.respond(report, report.response(undefined));
       if (report.fetchOnly && report.freeSlots !== 0) this.countLongPoll();
@@ -209,10 +212,15 @@ class LifecycleStream implements BidiStream {
    * promises that no copy of the frame has added it, so the client may send it in a new frame. That promise cannot be
    * made if an earlier copy has been executed or may still be on its way.
    */
-  private rejectsWholeFrame({ hasRetryId, body }: FrameReport, { reason, retryAfterMs }: Refusal): boolean {
-    if (!hasRetryId) return reason === "RATE_LIMITED";
+  private rejectsWholeFrame(report: FrameReport, { reason, retryAfterMs }: Refusal): boolean {
+    if (!report.hasRetryId) return reason === "RATE_LIMITED";
+    return retryAfterMs !== undefined || this.wasExecuted(report);
+  }
+
+  /** Reports whether the engine has executed a frame with the same retry ID. */
+  private wasExecuted({ hasRetryId, body }: FrameReport): boolean {
     const { engine } = this.context.replica;
-    return retryAfterMs !== undefined || engine.remembers(Verb.LIFECYCLE, callerOf(this.call).namespace, body);
+    return hasRetryId && engine.remembers(Verb.LIFECYCLE, callerOf(this.call).namespace, body);
   }
 
   /** Counts a frame in its own POST request as a waiting fetch, because such a request is not counted as a stream. */

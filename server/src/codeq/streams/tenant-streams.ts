@@ -15,13 +15,13 @@ import {
   type MessageSink,
   methodPath,
   RpcError,
-  rejected,
   resetStream,
 } from "@corvo/transport";
 import type { Cluster } from "../../cluster/cluster.js";
 import { written } from "../../forwarding/back-pressure.js";
 import { leaderUnavailable } from "../../forwarding/forward-call.js";
 import { clientHeader, withoutConnection } from "../../forwarding/forward-headers.js";
+import { connectionLost } from "../../forwarding/forward-stream.js";
 import type { CodeqCaller } from "../caller.js";
 import type { CodeqDeps } from "../deps.js";
 
@@ -102,7 +102,7 @@ function relay({ http }: Cluster, address: string, call: Call, out: MessageSink)
  * Forwards the other node's messages as fast as the client reads them, and ends the stream with the other node's
  * status.
  */
-async function forwardResponses(stream: ClientHttp2Stream, out: MessageSink): Promise<void> {
+export async function forwardResponses(stream: ClientHttp2Stream, out: MessageSink): Promise<void> {
   const status: IncomingHttpHeaders = {};
   const note = (headers: IncomingHttpHeaders): void => void Object.assign(status, headers);
   stream.on("response", note).on("trailers", note);
@@ -113,7 +113,7 @@ async function forwardResponses(stream: ClientHttp2Stream, out: MessageSink): Pr
   }
   const code = Number(status["grpc-status"]);
   if (code === 0) return out.end();
-  if (!(code in Code)) return out.end(rejected("NOT_LEADER", "the leader has changed; reconnect"));
+  if (!(code in Code)) return out.end(connectionLost());
   out.end(new RpcError(codeToString(code), "", decodeURIComponent(String(status["grpc-message"] ?? ""))));
 }
 
