@@ -151,7 +151,7 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
     { id: a, parent_id: b },
     { id: b, parent_id: a },
   ].map((job) => ({ queue: "q", ...job }));
-  const { json } = await rest.post("admin/restore", { jobs, queues: [{ paused: false }, { paused: true }] });
+  const { json } = await rest.post("admin/restore", { jobs, queues: [{ paused: false }, { max_concurrency: 2 }] });
   expect(json.restored_jobs).toBe(5);
   expect(json.warnings).toEqual(
     [
@@ -166,7 +166,7 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
       "jobs[2]: has no chain_step",
       "jobs[3]: imported without its chain",
       "jobs[5]: the parent job can only be imported after this job",
-      "queues[1]: the queue's pause state",
+      "queues[1]: the queue's concurrency limit",
     ].map((start) => expect.stringContaining(start)),
   );
   for (const [wrong, field] of [

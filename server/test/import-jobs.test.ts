@@ -85,3 +85,20 @@ it.each(["REST", "RPC"])("ends when its key is deleted, and is in the audit log 
   expect((await rest.call("GET", "queues", undefined, admin)).json).toMatchObject([{ name: "q", pending: 500 }]);
   await stop();
 });
+
+it("keeps the jobs of paused queues and patterns from running", async () => {
+  const [from, to] = ["from", "to"].map((name) => server.rest.with({ "x-corvo-namespace": name }));
+  for (const queue of ["named", "mail.a", "free"]) await from.add(queue);
+  await from.post("queues/named/pause", {});
+  await from.post("/corvo.v1.QueueService/PauseQueues", { pattern: "mail.*" });
+  const file = (await from.get("admin/backup?format=json")).json;
+  const paused = async () =>
+    (await to.get("queues")).json.flatMap((one: { name: string; paused: boolean }) => (one.paused ? one.name : []));
+  await to.post("admin/restore?validate_only=true", file);
+  expect(await paused()).toEqual([]);
+  expect((await to.post("admin/restore", file)).json.warnings.join()).toContain("is paused here too");
+  await to.add("mail.b");
+  expect(await paused()).toEqual(["mail.a", "mail.b", "named"]);
+  await to.post("/corvo.v1.QueueService/ResumeQueues", { pattern: "mail.*" });
+  expect(await paused()).toEqual(["named"]);
+});

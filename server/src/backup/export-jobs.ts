@@ -132,7 +132,9 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       await pause();
     }
     await shard.archiveHealth.whenNamed();
-    parts.push(`],"meta":{"format":1${isComplete && !hasDamage ? "" : ',"incomplete":true'}}}\n`);
+    const patterns = reads.pausedPatterns();
+    parts.push(patterns.length === 0 ? "]" : `],"paused_patterns":${JSON.stringify(patterns)}`);
+    parts.push(`,"meta":{"format":1${isComplete && !hasDamage ? "" : ',"incomplete":true'}}}\n`);
     yield take();
   } finally {
     leave?.();
@@ -243,7 +245,7 @@ function unmetDependencies(job: JobRecord, reads: Pick<Reads, "stillWaits">): st
 function queueText(queue: QueueRecord): string {
   return JSON.stringify({
     name: queue.name,
-    paused: queue.paused,
+    paused: queue.pausedByName ?? queue.paused,
     max_concurrency: queue.maxConcurrency || null,
     rate_limit: queue.rateLimit || null,
     rate_window_ms: queue.rateLimit ? queue.rateWindowMs : null,

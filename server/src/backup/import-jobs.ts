@@ -2,6 +2,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { jobStateNames } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { PauseQueueRequestSchema, PauseQueuesRequestSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import {
   EnqueueBatchRequestSchema,
   EnqueueBatchResponseSchema,
@@ -9,6 +10,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
   commandFlags,
+  commandRule,
   isRefusal,
   limits,
   namespacePattern,
@@ -25,7 +27,7 @@ import { assertCaller, type Caller, chosenNamespace } from "../rpc/admin-caller.
 import type { Shard } from "../shards/shard.js";
 import { toRpcError } from "../util/messages.js";
 import type { BackupDeps } from "./deps.js";
-import { FileValue, invalid } from "./import-file.js";
+import { FileValue, invalid, type JsonFields } from "./import-file.js";
 import { ImportPlan } from "./import-plan.js";
 import { ImportRequests, ImportWarnings, type JobRequest, payloadLimits } from "./import-request.js";
 
@@ -38,9 +40,9 @@ const batchPartsMax = 10_000;
 const waitMsMin = 20;
 const waitMsMax = 1000;
 const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
-const fileFields = new Set(["namespace", "jobs", "queues", "meta"]);
+const fileFields = new Set(["namespace", "jobs", "queues", "paused_patterns", "meta"]);
 const metaFields = new Set(["incomplete"]);
-const queueSettings = new Set(["paused", "max_concurrency", "rate_limit"]);
+const queueFields = new Set(["name", "paused", "max_concurrency", "rate_limit"]);
 
 interface ImportQuery {
   namespace: string;
@@ -53,6 +55,13 @@ interface Imported {
   skippedJobs: number;
   namespace: string;
   warnings: string[];
+}
+
+/** A queue or a pattern that is paused in the file. */
+interface Pause {
+  verb: typeof Verb.PAUSE_QUEUE | typeof Verb.PAUSE_QUEUES;
+  request: Uint8Array;
+  field: string;
 }
 
 /** The jobs of one command, with their places in the file. */
@@ -110,13 +119,34 @@ async function importFile(
   const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory, turn);
   const ofFile = new ImportWarnings();
   if ((await file.given("meta")?.fields(metaFields))?.has("incomplete")) ofFile.add("incomplete", "meta");
-  for await (const queue of file.given("queues")?.items() ?? [])
-    if ([...(await queue.fields(queueSettings)).values()].some((value) => value.parsed()))
+  for await (const queue of file.given("queues")?.items() ?? []) {
+    const fields = await queue.fields(queueFields);
+    if (fields.given("max_concurrency")?.parsed() || fields.given("rate_limit")?.parsed())
       ofFile.add("queue", queue.field);
+  }
   const run = new Import(context, caller, namespace, plan, turn);
   const checked = await run.check();
-  const done = query.validateOnly ? checked : await run.enqueue(onEnqueued);
+  for await (const pause of pausesIn(file)) {
+    await run.pause(pause, true);
+    ofFile.add("paused", pause.field);
+  }
+  const done = query.validateOnly ? checked : await run.enqueue(pausesIn(file), onEnqueued);
   return { ...done, warnings: [...done.warnings, ...ofFile.sentences()] };
+}
+
+async function* pausesIn(file: JsonFields): AsyncGenerator<Pause> {
+  for await (const queue of file.given("queues")?.items() ?? []) {
+    const fields = await queue.fields(queueFields);
+    if (fields.given("paused")?.parsed() !== true) continue;
+    const request = toBinary(PauseQueueRequestSchema, create(PauseQueueRequestSchema, { name: fields.string("name") }));
+    yield { verb: Verb.PAUSE_QUEUE, request, field: queue.field };
+  }
+  for await (const item of file.given("paused_patterns")?.items() ?? []) {
+    const pattern = item.parsed();
+    if (typeof pattern !== "string") throw item.wrong("must be a string");
+    const request = toBinary(PauseQueuesRequestSchema, create(PauseQueuesRequestSchema, { pattern }));
+    yield { verb: Verb.PAUSE_QUEUES, request, field: item.field };
+  }
 }
 
 /** Throws if the caller may not add jobs to the namespace now. Its key can change during a long import. */
@@ -151,9 +181,21 @@ class Import {
     return this.context.shards[this.context.namespaces.shardOf(this.namespace) ?? 0];
   }
 
-  async enqueue(onEnqueued: () => void): Promise<Imported> {
+  /** Pauses a queue or a pattern, or only checks that it can. */
+  async pause({ verb, request, field }: Pause, isDryRun: boolean): Promise<void> {
+    assertCaller(this.context, this.caller, QueueService.method.pauseQueue);
+    const valid = commandRule(verb).validate(request, { payloadBytesMax: 0, rest: false });
+    if (isRefusal(valid)) throw invalid(`${field}: ${valid.message}`, field);
+    const command = this.command(verb, 0, valid.body);
+    const outcome = await (isDryRun ? this.shard.relay.dryRun(command) : this.shard.relay.call(command));
+    if (isRefusal(outcome)) throw toRpcError({ ...outcome, field, message: `${field}: ${outcome.message}` });
+  }
+
+  /** The pauses come first, because a worker could otherwise fetch a job that was meant to wait. */
+  async enqueue(pauses: AsyncIterable<Pause>, onEnqueued: () => void): Promise<Imported> {
     const error = await this.context.namespaces.place(this.namespace);
     if (error !== undefined) throw error;
+    for await (const pause of pauses) await this.pause(pause, false);
     const { replica, relay } = this.shard;
     return this.eachBatch(async (batch, warnings) => {
       checkAccess(this.context, this.caller, this.namespace);
@@ -238,17 +280,12 @@ class Import {
       const { message, field = "jobs" } = inFile(valid, batch);
       throw invalid(message, field);
     }
+    return this.command(Verb.ENQUEUE_BATCH, commandFlags.imported, valid.body);
+  }
+
+  private command(verb: Command["verb"], flags: number, body: Uint8Array): Command {
     const namespace = this.namespace === defaultNamespace ? "" : this.namespace;
-    const { mayContinue } = this;
-    return {
-      verb: Verb.ENQUEUE_BATCH,
-      flags: commandFlags.imported,
-      namespace,
-      principal: "",
-      requestHash: undefined,
-      mayContinue,
-      body: valid.body,
-    };
+    return { verb, flags, namespace, principal: "", requestHash: undefined, mayContinue: this.mayContinue, body };
   }
 
   private readonly mayContinue = (): boolean => {

@@ -241,7 +241,8 @@ const texts = {
     "depends on a job that has to wait for it, such as a later job of its sequence, so it will become dead unless this server has that job under its old ID",
   noId: "a dependency was dropped because it is not a valid job ID",
   incomplete: "follow-up jobs that were created during the export may be missing",
-  queue: "the queue's pause state, concurrency limit and rate limit were not imported",
+  queue: "the queue's concurrency limit and rate limit were not imported",
+  paused: "was paused in the export, so it is paused here too. Resume it to let its jobs run",
 };
 
 /** What an import did not take over as it is in the file. */

@@ -20,6 +20,8 @@ export interface QueueRecord extends QueueSettings {
   name: string;
   paused: boolean;
   pausedByPattern?: string;
+  /** Whether a queue that a pattern has paused is paused by its name too. */
+  pausedByName?: boolean;
   textIndex: boolean;
   createdMs: number;
   pending: number;
@@ -64,7 +66,7 @@ export function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
   return {
     name: nameFor(tenant, q),
     paused: q.isPaused,
-    ...(q.pausedBy && { pausedByPattern: q.pausedBy.pattern }),
+    ...(q.pausedBy && { pausedByPattern: q.pausedBy.pattern, pausedByName: q.paused }),
     textIndex: q.hasTextIndex,
     ...settings,
     createdMs: q.createdMs,

@@ -58,6 +58,10 @@ export const queuePatterns = defineFeature({
   ],
   queries: {
     selectQueues,
+    pausedPatterns: (s, tenant): string[] =>
+      pausesOf(s, tenant.namespace)
+        .map(({ pattern }) => pattern)
+        .filter((pattern) => overlapsScope(pattern, tenant.queueScope)),
     countMatching: (s, tenant, pattern: string) => queuesMatching(s, tenant, pattern).length,
     refusesPattern: (_s, tenant, pattern: string) => patternRefusal(tenant, pattern, "read"),
   },
