@@ -291,7 +291,7 @@ func TestSchedulesBudgetsWebhooksPolicies(t *testing.T) {
 	}
 	must(t, client.Budgets.Delete(ctx, corvo.QueueBudget(queue)))
 
-	hook, err := client.Webhooks.Set(ctx, "https://example.com/hook", corvo.WebhookOptions{GenerateSecret: true, Disabled: true})
+	hook, err := client.Webhooks.Set(ctx, "https://example.com/hook", corvo.WebhookOptions{GenerateSecret: true, Enabled: corvo.Ptr(false)})
 	if err != nil || hook.Secret == "" {
 		t.Fatal(hook, err)
 	}

@@ -110,7 +110,7 @@ func TestAdministration(t *testing.T) {
 			t.Error(roles, err)
 		}
 		expectReason(t, reader.Access.SetRateLimits(ctx, "default", corvo.RateLimitOptions{}), corvo.PermissionDenied)
-		_, err = access.CreateKey(ctx, "bob", corvo.KeyOptions{Key: otherKey, Disabled: true})
+		_, err = access.CreateKey(ctx, "bob", corvo.KeyOptions{Key: otherKey, Enabled: corvo.Ptr(false)})
 		must(t, err)
 		_, err = reader.Queues(ctx)
 		expectReason(t, err, corvo.Unauthenticated)

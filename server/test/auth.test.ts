@@ -117,7 +117,7 @@ describe("an open server", () => {
     expect((await call("POST", "/auth/keys?validate_only=true", weak, {}, open.url)).json).toEqual(refused.json);
     // A disabled user does not lock the server, but enabling it first would.
     await newKey({ ...weak, enabled: false }, open.url, {});
-    expect((await call("POST", "/auth/keys", weak, {}, open.url)).json).toEqual(refused.json);
+    expect((await call("POST", "/auth/keys", { ...weak, enabled: true }, {}, open.url)).json).toEqual(refused.json);
     const inAcme = await call(
       "POST",
       "/auth/keys",

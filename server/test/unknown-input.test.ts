@@ -51,7 +51,7 @@ test.each<[path: string, body: object, warning: string | undefined]>([
         ],
       },
     },
-    'the value of "chain.steps[2].payload" is ignored (use a JSON object)',
+    'the value of "chain.steps[2].payload" is wrapped in a field "payload" (use a JSON object)',
   ],
   ["enqueue?delay=1h", { queue: "q" }, 'unknown query parameter "delay"'],
   ["webhooks/q?priority=low", {}, `unknown value "low" in "priority" ${priorities}`],

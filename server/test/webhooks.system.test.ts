@@ -105,7 +105,7 @@ describe("webhooks over REST", () => {
       enabled: true,
       retry_limit: 3,
     });
-    await server.rest.post("webhooks", { id, url: "https://hooks.example/y", secret: "" });
+    await server.rest.post("webhooks", { id, url: "https://hooks.example/y", remove_secret: true });
     expect(await shown(id)).toMatchObject({ has_secret: false });
     expect((await server.rest.delete(`webhooks/${id}`)).json).toEqual({ status: "deleted", id });
     expect((await server.rest.delete(`webhooks/${id}`)).json).toEqual({ status: "deleted", id });

@@ -205,3 +205,78 @@ test("an update of a key keeps the scope and the expiry that it does not mention
   expect((await update({ queue_scope: "*" })).expires_at).toMatch(/^2091/);
   expect(await enqueue()).toBe(201);
 });
+
+test("an update of a key keeps its role and leaves it disabled", async () => {
+  const { api_key: key, key_hash } = (await rest.post("auth/keys", { name: "leaked", role: "worker" })).json;
+  const update = async (changes: object) => {
+    expect((await rest.post("auth/keys", { name: "renamed", key, ...changes })).status).toBe(200);
+    return (await rest.get("auth/keys")).json.find((one: { key_hash: string }) => one.key_hash === key_hash);
+  };
+  expect(await update({ enabled: false })).toMatchObject({ role: "worker", enabled: false });
+  expect(await update({})).toMatchObject({ role: "worker", enabled: false });
+  expect(await update({ enabled: true })).toMatchObject({ role: "worker", enabled: true });
+});
+
+test("an update cannot enable a key that outlasts the caller's own key", async () => {
+  const { api_key: key } = (await rest.post("auth/keys", { name: "lasting", enabled: false })).json;
+  const temporary = { name: "temporary", role: "admin", expires_at: "2090-01-01T00:00:00Z" };
+  const headers = { "x-api-key": (await rest.post("auth/keys", temporary)).json.api_key };
+  expect((await rest.post("auth/keys", { name: "lasting", key, enabled: true }, headers)).status).toBe(403);
+});
+
+test("an update of a webhook keeps its filters, and only remove_secret turns signing off", async () => {
+  const set = (changes: object) => rest.post("webhooks", { id: "w", url: "https://hooks.example/", ...changes });
+  const shown = async () => (await rest.get("webhooks")).json[0];
+  const settings = { events: ["dead"], queues: ["mail"], retry_limit: 7 };
+  expect((await set({ ...settings, secret: "" })).status).toBe(200);
+  await set({ secret: "s" });
+  for (const [field, value] of Object.entries({ secret: "", queues: [] }))
+    expect(await set({ [field]: value })).toMatchObject({ status: 400, json: { field } });
+  expect(await set({ remove_secret: true, generate_secret: true })).toMatchObject(rejection("remove_secret"));
+  expect(await shown()).toMatchObject({ ...settings, has_secret: true });
+  await set({ remove_secret: true, all_queues: true, enabled: false });
+  const { has_secret = false, queues = [] } = await shown();
+  expect([has_secret, queues]).toEqual([false, []]);
+});
+
+test("an update of a budget keeps the settings that it omits", async () => {
+  const set = async (changes: object) => {
+    const { json } = await rest.post("budgets", { scope: "tag", target: "a:b", ...changes });
+    return json.field ?? [json.daily_usd, json.per_job_usd, json.on_exceed];
+  };
+  expect(await set({ per_job_usd: 1, on_exceed: "reject" })).toEqual([undefined, 1, "reject"]);
+  expect(await set({ daily_usd: 5, per_job_usd: null })).toEqual([5, 1, "reject"]);
+  expect(await set({ remove_per_job_usd: true })).toEqual([5, undefined, "reject"]);
+  expect(await set({ remove_daily_usd: true })).toBe("daily_usd");
+  expect(await set({ per_job_usd: 1, remove_per_job_usd: true })).toBe("remove_per_job_usd");
+});
+
+test("concurrent changes of a namespace's rate limits can keep each other", async () => {
+  await rest.post("namespaces", { name: "limited" });
+  const set = (limit: object) => rest.call("PUT", "namespaces/limited/rate-limit", { ...limit, keep_others: true });
+  await Promise.all([set({ read_rps: 5 }), set({ write_rps: 7 })]);
+  expect((await rest.get("namespaces/limited/rate-limit")).json).toMatchObject({ read_rps: 5, write_rps: 7 });
+});
+
+test("an RPC with validate_only in its query is not executed", async () => {
+  const id = await rest.add("kept");
+  const response = await rpc("JobService/DeleteJob?validate_only=true", { job_id: id });
+  expect(response).toMatchObject(rejection("query parameters"));
+  expect(await stateOf(id)).toBe("pending");
+});
+
+test("an empty idempotency key does not turn deduplication off", async () => {
+  for (const idempotency_key of ["", null]) {
+    const job = { queue: "payments", idempotency_key };
+    expect(await rest.post("enqueue", job)).toMatchObject(rejection("idempotency_key"));
+    expect(await rest.post("enqueue/batch", { jobs: [job] })).toMatchObject(rejection("idempotency_key"));
+    expect(await rpc("WorkerService/Enqueue", job)).toMatchObject(rejection("idempotency_key"));
+  }
+});
+
+test("a chain step gets a payload that is not an object", async () => {
+  await rest.add("first", { chain_config: { steps: [{ queue: "first" }, { queue: "second", payload: [1, 2] }] } });
+  const { job_id } = await rest.take("first", 60);
+  await rest.post(`ack/${job_id}`, {});
+  expect((await rest.take("second", 60)).payload).toEqual({ previous_job_id: job_id, payload: [1, 2] });
+});

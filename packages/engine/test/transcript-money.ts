@@ -18,12 +18,15 @@ export function moneyLine(
     case "budget":
       return told(
         given(Verb.SET_BUDGET, (w) => {
-          const amount = (name: string) => (args.has(name) ? Number(args.get(name)) : undefined);
+          const isRemoved = (name: string) => args.get(name) === "none";
+          const amount = (name: string) => (args.has(name) && !isRemoved(name) ? Number(args.get(name)) : undefined);
           encodeSetBudgetRequest(w, {
             scope: words[0],
             target: words[1] ?? args.get("target"),
             dailyUsd: amount("daily"),
             perJobUsd: amount("per_job"),
+            removeDailyUsd: isRemoved("daily"),
+            removePerJobUsd: isRemoved("per_job"),
             onExceed: args.get("on_exceed"),
             allNamespaces: args.has("all_namespaces"),
           });

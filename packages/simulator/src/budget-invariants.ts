@@ -31,13 +31,14 @@ export class BudgetInvariants {
     );
     if (old) this.#budgets.splice(this.#budgets.indexOf(old), 1);
     if (command.verb === "deleteBudget") return;
-    const daily = command.dailyUsd === undefined ? Infinity : Math.round(command.dailyUsd * 1e9);
+    const kept = command.removeDailyUsd ? Infinity : (old?.daily ?? Infinity);
+    const daily = command.dailyUsd === undefined ? kept : Math.round(command.dailyUsd * 1e9);
     this.#budgets.push({
       scope: command.scope,
       target,
       of: command.of,
       daily,
-      alerts: command.onExceed === "alert_only",
+      alerts: command.onExceed === "" ? old?.alerts === true : command.onExceed === "alert_only",
       reports: old?.reports ?? [],
     });
   }

@@ -192,7 +192,9 @@ function randomBudget(rng: Rng): Command {
     ["queue", "a"],
     ["tag", "risk:high"],
   ] as const);
-  const limit = rng.oneIn(3) ? { perJobUsd: 2 } : { dailyUsd: rng.pick([3, 8, 20]) };
+  const limit = rng.oneIn(3)
+    ? { perJobUsd: 2, removeDailyUsd: true }
+    : { dailyUsd: rng.pick([3, 8, 20]), removePerJobUsd: true };
   const of = scope === "queue" || limit.dailyUsd === 3 ? "default" : undefined;
   return {
     verb: "setBudget",

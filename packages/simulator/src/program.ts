@@ -383,15 +383,28 @@ function randomBudget(rng: Rng): Command {
   if (rng.oneIn(3)) return { verb: "deleteBudget", scope, target, of };
   // A per-job limit with `reject` on a tag affects only acks; fetches continue.
   if (scope === "tag" && rng.oneIn(2))
-    return { verb: "setBudget", scope, target, perJobUsd: rng.pick([0, 0.1]), onExceed: "reject", of };
+    return {
+      verb: "setBudget",
+      scope,
+      target,
+      perJobUsd: rng.pick([0, 0.1]),
+      removeDailyUsd: true,
+      onExceed: "reject",
+      of,
+    };
   const limit = () => (rng.oneIn(3) ? undefined : rng.pick([0, 0.25, 0.5, 1, 2, 5]));
+  const [dailyUsd, perJobUsd] = [limit(), limit()];
+  const onExceed = rng.pick(["", "hold", "hold", "reject", "alert_only"] as const);
   return {
     verb: "setBudget",
     scope,
     target,
-    dailyUsd: limit(),
-    perJobUsd: limit(),
-    onExceed: rng.pick(["", "hold", "hold", "reject", "alert_only"]),
+    dailyUsd,
+    perJobUsd,
+    // A request that omits `onExceed` keeps the limits that it omits too.
+    removeDailyUsd: onExceed !== "" && dailyUsd === undefined,
+    removePerJobUsd: onExceed !== "" && perJobUsd === undefined,
+    onExceed,
     of,
   };
 }

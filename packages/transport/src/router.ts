@@ -2,7 +2,7 @@
 // or to the server's handler for everything else, which includes REST.
 
 import type { IncomingHttpHeaders } from "node:http2";
-import type { RpcError } from "./calls/handler.js";
+import { type RpcError, rejected } from "./calls/handler.js";
 import { type NodeHandler, type NodeRequest, pathOf } from "./calls/http.js";
 import { drainRequest } from "./drain-request.js";
 import { respondWithError } from "./error-response.js";
@@ -65,6 +65,8 @@ export class Router implements RequestRouter {
       return;
     }
     if (verb === "OPTIONS") return refuse(request.exchange(), 200, {});
+    // A parameter such as `validate_only` restricts a request, so it must not be ignored.
+    if (verb === "POST" && request.hasQuery) return this.fail(request, rejected("INVALID_VALUE", queryText));
     const admission = admit(found, verb, header, http2);
     if (admission.by === "native") this.native.serve(found, path, admission.type, request.exchange());
     else if (admission.by === "connect") request.serve(this.connect);
@@ -97,6 +99,8 @@ export class Router implements RequestRouter {
     };
   }
 }
+
+const queryText = "An RPC that is sent with POST cannot have query parameters. Put all fields into the body.";
 
 const unknownGrpcMethod = {
   "content-type": "application/grpc",

@@ -166,8 +166,8 @@ export class AccessBase {
 
   /**
    * Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response,
-   * because you cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new
-   * ones.
+   * because you cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays
+   * disabled.
    *
    * @param name A human-readable name for the key. The audit log records the key's actions under this name.
    */
@@ -358,23 +358,25 @@ export class AccessBase {
   }
 
   /**
-   * Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken.
+   * Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace
+   * of that name still has API keys or data.
    *
    * @param name The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do not
    * start or end with a dash.
    */
   async createNamespace(name: string, options: NamespaceOptions = {}): Promise<void> {
-    checkOptions("access.createNamespace", options, { ...changeOptionNames, shard: true });
+    checkOptions("access.createNamespace", options, { ...changeOptionNames, shard: true, restore: true });
     const request = {
       name: convert.checkedType("name", name, "string"),
       shard: options.shard === undefined ? undefined : convert.checkedInteger("shard", options.shard, 0, 2147483647),
+      restore: options.restore === undefined ? undefined : convert.checkedType("restore", options.restore, "boolean"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(namespacePb.NamespaceService).createNamespace({ ...request, requestId }, call));
   }
 
   /**
-   * Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted. You cannot delete
-   * the `default` namespace.
+   * Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
+   * give its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
    *
    * @param name The name of the namespace.
    */
@@ -406,13 +408,14 @@ export class AccessBase {
    * @param namespace The name of the namespace.
    */
   async setRateLimits(namespace: string, options: RateLimitOptions = {}): Promise<void> {
-    checkOptions("access.setRateLimits", options, { ...changeOptionNames, readRps: true, readBurst: true, writeRps: true, writeBurst: true });
+    checkOptions("access.setRateLimits", options, { ...changeOptionNames, readRps: true, readBurst: true, writeRps: true, writeBurst: true, keepOthers: true });
     const request = {
       name: convert.checkedType("namespace", namespace, "string"),
       readRps: options.readRps === undefined ? undefined : convert.checkedNumber("readRps", options.readRps),
       readBurst: options.readBurst === undefined ? undefined : convert.checkedNumber("readBurst", options.readBurst),
       writeRps: options.writeRps === undefined ? undefined : convert.checkedNumber("writeRps", options.writeRps),
       writeBurst: options.writeBurst === undefined ? undefined : convert.checkedNumber("writeBurst", options.writeBurst),
+      keepOthers: options.keepOthers === undefined ? undefined : convert.checkedType("keepOthers", options.keepOthers, "boolean"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(namespacePb.NamespaceService).setNamespaceRateLimit({ ...request, requestId }, call));
   }
@@ -1119,15 +1122,15 @@ export class Webhooks {
   }
 
   /**
-   * Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
-   * default, except for the secret. A new webhook receives only events that happen after it was created.
+   * Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit. A
+   * new webhook receives only events that happen after it was created.
    *
    * @param url The HTTP or HTTPS URL that receives the events. Write international host names in Punycode.
    * Loopback and private network addresses are rejected, unless the server was started with
    * `--webhook-allow-private`. The maximum length is 2,048 characters.
    */
   async set(url: string, options: WebhookOptions = {}): Promise<SavedWebhook> {
-    checkOptions("webhooks.set", options, { ...changeOptionNames, id: true, events: true, secret: true, enabled: true, retryLimit: true, queues: true, generateSecret: true, allNamespaces: true });
+    checkOptions("webhooks.set", options, { ...changeOptionNames, id: true, events: true, secret: true, enabled: true, retryLimit: true, queues: true, generateSecret: true, removeSecret: true, allQueues: true, allNamespaces: true });
     const request = {
       url: convert.checkedType("url", url, "string"),
       id: options.id === undefined ? undefined : convert.checkedType("id", options.id, "string"),
@@ -1135,8 +1138,10 @@ export class Webhooks {
       secret: options.secret === undefined ? undefined : convert.checkedType("secret", options.secret, "string"),
       enabled: options.enabled === undefined ? undefined : convert.checkedType("enabled", options.enabled, "boolean"),
       retryLimit: convert.checkedInteger("retryLimit", options.retryLimit ?? 20, 0, 100),
-      queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
+      queues: options.queues === undefined ? undefined : convert.notEmpty("queues", convert.checkedList("queues", options.queues)).map((item) => convert.checkedType("queues", item, "string")),
       generateSecret: options.generateSecret === undefined ? undefined : convert.checkedType("generateSecret", options.generateSecret, "boolean"),
+      removeSecret: options.removeSecret === undefined ? undefined : convert.checkedType("removeSecret", options.removeSecret, "boolean"),
+      allQueues: options.allQueues === undefined ? undefined : convert.checkedType("allQueues", options.allQueues, "boolean"),
       allNamespaces: options.allNamespaces === undefined ? undefined : convert.checkedType("allNamespaces", options.allNamespaces, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(webhookPb.WebhookService).setWebhook({ ...request, requestId }, call));

@@ -47,7 +47,7 @@ test("events as a list, webhooks and explain, as a program sees them", async () 
     secret: "",
   });
   expect(await client.webhooks.list()).toMatchObject([
-    { id: made.id, url: "https://hooks.example/y", hasSecret: true, enabled: false, events: ["*"], delivered: 0 },
+    { id: made.id, url: "https://hooks.example/y", hasSecret: true, enabled: false, events: ["dead"], delivered: 0 },
   ]);
   expect(await client.webhooks.deliveries(made.id)).toEqual([]);
   expect(await client.webhooks.redeliver(made.id)).toBe(0);

@@ -270,6 +270,11 @@ export class Directory {
     return name === defaultNamespace || this.engine.shardOfNamespace(name) !== undefined;
   }
 
+  /** Reports whether a namespace was deleted and has not been created again. */
+  wasDeleted(name: string): boolean {
+    return this.engine.wasNamespaceDeleted(name);
+  }
+
   /** Reports whether a credential is an API key, even a disabled or expired one. */
   isKey(credential: string): boolean {
     return this.secret !== undefined && this.byHash.has(this.hashOf(credential.trim()));

@@ -656,7 +656,7 @@ type SetApiKeyRequest struct {
 	QueueScope string `protobuf:"bytes,5,opt,name=queue_scope,json=queueScope,proto3" json:"queue_scope,omitempty"`
 	// When the key expires, as an RFC 3339 timestamp. By default the key never expires.
 	ExpiresAt string `protobuf:"bytes,6,opt,name=expires_at,json=expiresAt,proto3" json:"expires_at,omitempty"`
-	// Whether the key can be used. The default is true.
+	// Whether the key can be used. If you omit this field, a new key is enabled, and an existing key stays as it is.
 	Enabled *bool `protobuf:"varint,7,opt,name=enabled,proto3,oneof" json:"enabled,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the same API key again.

@@ -304,13 +304,17 @@ type SetBudgetRequest struct {
 	// The queue name for the `queue` scope, or the tag as `key:value` for the `tag` scope. You can omit it for the
 	// `global` scope.
 	Target string `protobuf:"bytes,2,opt,name=target,proto3" json:"target,omitempty"`
-	// The limit in US dollars per UTC day. You must set this field, `per_job_usd` or both.
+	// The limit in US dollars per UTC day. A budget needs this limit, `per_job_usd` or both.
 	DailyUsd *float64 `protobuf:"fixed64,3,opt,name=daily_usd,json=dailyUsd,proto3,oneof" json:"daily_usd,omitempty"`
-	// The limit in US dollars per job. You must set this field, `daily_usd` or both.
+	// The limit in US dollars per job. A budget needs this limit, `daily_usd` or both.
 	PerJobUsd *float64 `protobuf:"fixed64,4,opt,name=per_job_usd,json=perJobUsd,proto3,oneof" json:"per_job_usd,omitempty"`
 	// What happens when the budget is exceeded: `hold` (the default) holds jobs, `reject` rejects requests, and
 	// `alert_only` only emits an event.
 	OnExceed string `protobuf:"bytes,5,opt,name=on_exceed,json=onExceed,proto3" json:"on_exceed,omitempty"`
+	// Removes the budget's daily limit.
+	RemoveDailyUsd bool `protobuf:"varint,6,opt,name=remove_daily_usd,json=removeDailyUsd,proto3" json:"remove_daily_usd,omitempty"`
+	// Removes the budget's limit per job.
+	RemovePerJobUsd bool `protobuf:"varint,7,opt,name=remove_per_job_usd,json=removePerJobUsd,proto3" json:"remove_per_job_usd,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -390,6 +394,20 @@ func (x *SetBudgetRequest) GetOnExceed() string {
 		return x.OnExceed
 	}
 	return ""
+}
+
+func (x *SetBudgetRequest) GetRemoveDailyUsd() bool {
+	if x != nil {
+		return x.RemoveDailyUsd
+	}
+	return false
+}
+
+func (x *SetBudgetRequest) GetRemovePerJobUsd() bool {
+	if x != nil {
+		return x.RemovePerJobUsd
+	}
+	return false
 }
 
 func (x *SetBudgetRequest) GetRequestId() string {
@@ -1206,14 +1224,16 @@ const file_corvo_v1_budget_proto_rawDesc = "" +
 	"\x13ListBudgetsResponse\x122\n" +
 	"\abudgets\x18\x01 \x03(\v2\x10.corvo.v1.BudgetB\x06\x8a\xb5\x18\x02\x18\x01R\abudgets\x12\x12\n" +
 	"\x04held\x18d \x01(\x04R\x04held\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xad\x04\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x84\x05\n" +
 	"\x10SetBudgetRequest\x12M\n" +
 	"\x05scope\x18\x01 \x01(\tB7\x8a\xb5\x183X\x01\x8a\x01\x05queue\x8a\x01\x03tag\x8a\x01\x06global\xaa\x01\x17invalid budget scope: %R\x05scope\x12\x1f\n" +
 	"\x06target\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x04R\x06target\x12Q\n" +
 	"\tdaily_usd\x18\x03 \x01(\x01B/\x8a\xb5\x18+q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\x84.A\xaa\x01\x16daily_usd must be >= 0H\x00R\bdailyUsd\x88\x01\x01\x12;\n" +
 	"\vper_job_usd\x18\x04 \x01(\x01B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\x84.AH\x01R\tperJobUsd\x88\x01\x01\x12U\n" +
 	"\ton_exceed\x18\x05 \x01(\tB8\x8a\xb5\x184\x8a\x01\x04hold\x8a\x01\x06reject\x8a\x01\n" +
-	"alert_only\xaa\x01\x14invalid on_exceed: %R\bonExceed\x12&\n" +
+	"alert_only\xaa\x01\x14invalid on_exceed: %R\bonExceed\x12(\n" +
+	"\x10remove_daily_usd\x18\x06 \x01(\bR\x0eremoveDailyUsd\x12+\n" +
+	"\x12remove_per_job_usd\x18\a \x01(\bR\x0fremovePerJobUsd\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12'\n" +
 	"\tnamespace\x18p \x01(\tB\t\x8a\xb5\x18\x05@\x06\xe8\x01\x01R\tnamespace\x12%\n" +

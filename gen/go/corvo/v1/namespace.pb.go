@@ -304,6 +304,9 @@ type CreateNamespaceRequest struct {
 	// namespaces. A namespace can never change shards, so the request fails if the name was already placed in a different
 	// shard, for example by an earlier API key or job.
 	Shard *int32 `protobuf:"varint,2,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
+	// Brings back a deleted namespace of this name, with the API keys, jobs and secrets that it still has. Never use this
+	// for a different tenant.
+	Restore bool `protobuf:"varint,3,opt,name=restore,proto3" json:"restore,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -356,6 +359,13 @@ func (x *CreateNamespaceRequest) GetShard() int32 {
 		return *x.Shard
 	}
 	return 0
+}
+
+func (x *CreateNamespaceRequest) GetRestore() bool {
+	if x != nil {
+		return x.Restore
+	}
+	return false
 }
 
 func (x *CreateNamespaceRequest) GetRequestId() string {
@@ -709,6 +719,8 @@ type SetNamespaceRateLimitRequest struct {
 	WriteRps *float64 `protobuf:"fixed64,4,opt,name=write_rps,json=writeRps,proto3,oneof" json:"write_rps,omitempty"`
 	// The number of write requests allowed in a burst, before the per-second limit applies.
 	WriteBurst *float64 `protobuf:"fixed64,5,opt,name=write_burst,json=writeBurst,proto3,oneof" json:"write_burst,omitempty"`
+	// Keeps the namespace's current value for each limit that you omit, instead of resetting it.
+	KeepOthers bool `protobuf:"varint,6,opt,name=keep_others,json=keepOthers,proto3" json:"keep_others,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -782,6 +794,13 @@ func (x *SetNamespaceRateLimitRequest) GetWriteBurst() float64 {
 		return *x.WriteBurst
 	}
 	return 0
+}
+
+func (x *SetNamespaceRateLimitRequest) GetKeepOthers() bool {
+	if x != nil {
+		return x.KeepOthers
+	}
+	return false
 }
 
 func (x *SetNamespaceRateLimitRequest) GetRequestId() string {
@@ -877,10 +896,11 @@ const file_corvo_v1_namespace_proto_rawDesc = "" +
 	"\n" +
 	"namespaces\x18\x01 \x03(\v2\x13.corvo.v1.NamespaceB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
 	"namespaces\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xc0\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xda\x02\n" +
 	"\x16CreateNamespaceRequest\x12\xaa\x01\n" +
 	"\x04name\x18\x01 \x01(\tB\x95\x01\x8a\xb5\x18\x90\x01X\x01\x92\x01\"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?\xaa\x01fInvalid name %: use 1 to 63 lower-case letters, digits or dashes, and do not start or end with a dash.R\x04name\x12\x19\n" +
-	"\x05shard\x18\x02 \x01(\x05H\x00R\x05shard\x88\x01\x01\x12&\n" +
+	"\x05shard\x18\x02 \x01(\x05H\x00R\x05shard\x88\x01\x01\x12\x18\n" +
+	"\arestore\x18\x03 \x01(\bR\arestore\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\b\n" +
@@ -913,7 +933,7 @@ const file_corvo_v1_namespace_proto_rawDesc = "" +
 	"\v_read_burstB\f\n" +
 	"\n" +
 	"_write_rpsB\x0e\n" +
-	"\f_write_burst\"\x8c\x03\n" +
+	"\f_write_burst\"\xad\x03\n" +
 	"\x1cSetNamespaceRateLimitRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12.\n" +
 	"\bread_rps\x18\x02 \x01(\x01B\x0e\x8a\xb5\x18\n" +
@@ -923,7 +943,9 @@ const file_corvo_v1_namespace_proto_rawDesc = "" +
 	"\twrite_rps\x18\x04 \x01(\x01B\x0e\x8a\xb5\x18\n" +
 	"\x81\x01\x00\x00\x00\x00\x00\x00\x00\x00H\x02R\bwriteRps\x88\x01\x01\x123\n" +
 	"\vwrite_burst\x18\x05 \x01(\x01B\r\x8a\xb5\x18\tq\x00\x00\x00\x00\x00\x00\xf0?H\x03R\n" +
-	"writeBurst\x88\x01\x01\x12&\n" +
+	"writeBurst\x88\x01\x01\x12\x1f\n" +
+	"\vkeep_others\x18\x06 \x01(\bR\n" +
+	"keepOthers\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01B\v\n" +

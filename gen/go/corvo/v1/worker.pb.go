@@ -409,8 +409,8 @@ type ChainStep struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The payload of the step's job, as a JSON object. Corvo adds `previous_job_id` and `previous_result` to it, or
 	// `failed_job_id`, `failed_step` and `error` for an `on_failure` job. Your own fields take precedence over the added
-	// fields. A value that is not an object is ignored, which REST reports in the header `Corvo-Warning`. The SDKs
-	// reject such a value.
+	// fields. If the value is not an object, the job gets it in the field `payload`, and REST reports that in the header
+	// `Corvo-Warning`. The SDKs reject such a value.
 	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// Options for the step's job, such as its priority and retry policy. You cannot set them on the first step, which
 	// takes its options from the enqueue request.
@@ -6039,7 +6039,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\xae\x11\n" +
+	"\f_max_retries\"\xb1\x11\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -6083,8 +6083,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"depends_on\x18x \x03(\tB\x0f\x8a\xb5\x18\v@\bh\xe8\a\xa2\x01\x03\x98\x01\x05R\tdependsOn\x12#\n" +
 	"\bbatch_id\x18y \x01(\tB\b\x8a\xb5\x18\x04@\x04`@R\abatchId\x12=\n" +
-	"\bdelay_ms\x18z \x01(\x03B\"\x8a\xb5\x18\x1e2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delayR\adelayMs\x121\n" +
-	"\x0fidempotency_key\x18\x83\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x0eidempotencyKey\x12.\n" +
+	"\bdelay_ms\x18z \x01(\x03B\"\x8a\xb5\x18\x1e2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dB\xaa\x02\x05delayR\adelayMs\x124\n" +
+	"\x0fidempotency_key\x18\x83\x01 \x01(\tB\n" +
+	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\x0eidempotencyKey\x12.\n" +
 	"\fcallback_url\x18\x84\x01 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\x04R\vcallbackUrl\x12!\n" +
 	"\acreator\x18\x91\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\acreator\x12,\n" +

@@ -67,7 +67,7 @@ class AuthService(Protocol):
     async def set_api_key(self, request: SetApiKeyRequest, ctx: RequestContext[SetApiKeyRequest, SetApiKeyResponse], /) -> SetApiKeyResponse:
         """
         Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-        cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+        cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -526,7 +526,7 @@ class AuthServiceClient(ConnectClient):
     ) -> SetApiKeyResponse:
         """
         Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-        cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+        cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
         """
         return await self.execute_unary(
             request=request,
@@ -939,7 +939,7 @@ class AuthServiceSync(Protocol):
     def set_api_key(self, request: SetApiKeyRequest, ctx: RequestContext[SetApiKeyRequest, SetApiKeyResponse], /) -> SetApiKeyResponse:
         """
         Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-        cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+        cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1396,7 +1396,7 @@ class AuthServiceClientSync(ConnectClientSync):
     ) -> SetApiKeyResponse:
         """
         Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-        cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+        cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
         """
         return self.execute_unary(
             request=request,

@@ -168,7 +168,7 @@ class AuthServiceServicer:
 
     def SetApiKey(self, request, context):
         """Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-        cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+        cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

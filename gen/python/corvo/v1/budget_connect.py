@@ -54,8 +54,8 @@ class BudgetService(Protocol):
 
     async def set_budget(self, request: SetBudgetRequest, ctx: RequestContext[SetBudgetRequest, SetBudgetResponse], /) -> SetBudgetResponse:
         """
-        Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-        the old budget was holding can run again.
+        Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+        omit. If you raise a limit, the jobs that it was holding can run again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -227,8 +227,8 @@ class BudgetServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SetBudgetResponse:
         """
-        Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-        the old budget was holding can run again.
+        Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+        omit. If you raise a limit, the jobs that it was holding can run again.
         """
         return await self.execute_unary(
             request=request,
@@ -336,8 +336,8 @@ class BudgetServiceSync(Protocol):
 
     def set_budget(self, request: SetBudgetRequest, ctx: RequestContext[SetBudgetRequest, SetBudgetResponse], /) -> SetBudgetResponse:
         """
-        Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-        the old budget was holding can run again.
+        Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+        omit. If you raise a limit, the jobs that it was holding can run again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -507,8 +507,8 @@ class BudgetServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SetBudgetResponse:
         """
-        Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-        the old budget was holding can run again.
+        Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+        omit. If you raise a limit, the jobs that it was holding can run again.
         """
         return self.execute_unary(
             request=request,

@@ -62,6 +62,8 @@ class SetBudgetRequest(_message.Message):
     DAILY_USD_FIELD_NUMBER: _ClassVar[int]
     PER_JOB_USD_FIELD_NUMBER: _ClassVar[int]
     ON_EXCEED_FIELD_NUMBER: _ClassVar[int]
+    REMOVE_DAILY_USD_FIELD_NUMBER: _ClassVar[int]
+    REMOVE_PER_JOB_USD_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     ALL_NAMESPACES_FIELD_NUMBER: _ClassVar[int]
@@ -71,11 +73,13 @@ class SetBudgetRequest(_message.Message):
     daily_usd: float
     per_job_usd: float
     on_exceed: str
+    remove_daily_usd: bool
+    remove_per_job_usd: bool
     request_id: str
     namespace: str
     all_namespaces: bool
     validate_only: bool
-    def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., all_namespaces: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, scope: _Optional[str] = ..., target: _Optional[str] = ..., daily_usd: _Optional[float] = ..., per_job_usd: _Optional[float] = ..., on_exceed: _Optional[str] = ..., remove_daily_usd: _Optional[bool] = ..., remove_per_job_usd: _Optional[bool] = ..., request_id: _Optional[str] = ..., namespace: _Optional[str] = ..., all_namespaces: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetBudgetResponse(_message.Message):
     __slots__ = ()

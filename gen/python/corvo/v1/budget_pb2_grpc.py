@@ -83,8 +83,8 @@ class BudgetServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetBudget(self, request, context):
-        """Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-        the old budget was holding can run again.
+        """Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+        omit. If you raise a limit, the jobs that it was holding can run again.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

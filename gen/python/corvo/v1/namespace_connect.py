@@ -51,14 +51,15 @@ class NamespaceService(Protocol):
 
     async def create_namespace(self, request: CreateNamespaceRequest, ctx: RequestContext[CreateNamespaceRequest, CreateNamespaceResponse], /) -> CreateNamespaceResponse:
         """
-        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken.
+        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
+        name still has API keys or data.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def delete_namespace(self, request: DeleteNamespaceRequest, ctx: RequestContext[DeleteNamespaceRequest, DeleteNamespaceResponse], /) -> DeleteNamespaceResponse:
         """
-        Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted. You cannot delete the
-        `default` namespace.
+        Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
+        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -219,7 +220,8 @@ class NamespaceServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> CreateNamespaceResponse:
         """
-        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken.
+        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
+        name still has API keys or data.
         """
         return await self.execute_unary(
             request=request,
@@ -242,8 +244,8 @@ class NamespaceServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> DeleteNamespaceResponse:
         """
-        Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted. You cannot delete the
-        `default` namespace.
+        Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
+        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
         """
         return await self.execute_unary(
             request=request,
@@ -321,14 +323,15 @@ class NamespaceServiceSync(Protocol):
 
     def create_namespace(self, request: CreateNamespaceRequest, ctx: RequestContext[CreateNamespaceRequest, CreateNamespaceResponse], /) -> CreateNamespaceResponse:
         """
-        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken.
+        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
+        name still has API keys or data.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def delete_namespace(self, request: DeleteNamespaceRequest, ctx: RequestContext[DeleteNamespaceRequest, DeleteNamespaceResponse], /) -> DeleteNamespaceResponse:
         """
-        Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted. You cannot delete the
-        `default` namespace.
+        Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
+        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -487,7 +490,8 @@ class NamespaceServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> CreateNamespaceResponse:
         """
-        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken.
+        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
+        name still has API keys or data.
         """
         return self.execute_unary(
             request=request,
@@ -510,8 +514,8 @@ class NamespaceServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> DeleteNamespaceResponse:
         """
-        Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted. You cannot delete the
-        `default` namespace.
+        Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
+        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
         """
         return self.execute_unary(
             request=request,

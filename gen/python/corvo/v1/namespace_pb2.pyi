@@ -57,13 +57,15 @@ class CreateNamespaceRequest(_message.Message):
     __slots__ = ()
     NAME_FIELD_NUMBER: _ClassVar[int]
     SHARD_FIELD_NUMBER: _ClassVar[int]
+    RESTORE_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     name: str
     shard: int
+    restore: bool
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., shard: _Optional[int] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., shard: _Optional[int] = ..., restore: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class CreateNamespaceResponse(_message.Message):
     __slots__ = ()
@@ -122,6 +124,7 @@ class SetNamespaceRateLimitRequest(_message.Message):
     READ_BURST_FIELD_NUMBER: _ClassVar[int]
     WRITE_RPS_FIELD_NUMBER: _ClassVar[int]
     WRITE_BURST_FIELD_NUMBER: _ClassVar[int]
+    KEEP_OTHERS_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     name: str
@@ -129,9 +132,10 @@ class SetNamespaceRateLimitRequest(_message.Message):
     read_burst: float
     write_rps: float
     write_burst: float
+    keep_others: bool
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., read_rps: _Optional[float] = ..., read_burst: _Optional[float] = ..., write_rps: _Optional[float] = ..., write_burst: _Optional[float] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., read_rps: _Optional[float] = ..., read_burst: _Optional[float] = ..., write_rps: _Optional[float] = ..., write_burst: _Optional[float] = ..., keep_others: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetNamespaceRateLimitResponse(_message.Message):
     __slots__ = ()

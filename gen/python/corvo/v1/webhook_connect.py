@@ -61,8 +61,8 @@ class WebhookService(Protocol):
 
     async def set_webhook(self, request: SetWebhookRequest, ctx: RequestContext[SetWebhookRequest, SetWebhookResponse], /) -> SetWebhookResponse:
         """
-        Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-        except for the secret. A new webhook receives only events that happen after it was created.
+        Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+        A new webhook receives only events that happen after it was created.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -294,8 +294,8 @@ class WebhookServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SetWebhookResponse:
         """
-        Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-        except for the secret. A new webhook receives only events that happen after it was created.
+        Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+        A new webhook receives only events that happen after it was created.
         """
         return await self.execute_unary(
             request=request,
@@ -479,8 +479,8 @@ class WebhookServiceSync(Protocol):
 
     def set_webhook(self, request: SetWebhookRequest, ctx: RequestContext[SetWebhookRequest, SetWebhookResponse], /) -> SetWebhookResponse:
         """
-        Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-        except for the secret. A new webhook receives only events that happen after it was created.
+        Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+        A new webhook receives only events that happen after it was created.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -710,8 +710,8 @@ class WebhookServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SetWebhookResponse:
         """
-        Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-        except for the secret. A new webhook receives only events that happen after it was created.
+        Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+        A new webhook receives only events that happen after it was created.
         """
         return self.execute_unary(
             request=request,

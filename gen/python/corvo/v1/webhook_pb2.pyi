@@ -71,6 +71,8 @@ class SetWebhookRequest(_message.Message):
     RETRY_LIMIT_FIELD_NUMBER: _ClassVar[int]
     QUEUES_FIELD_NUMBER: _ClassVar[int]
     GENERATE_SECRET_FIELD_NUMBER: _ClassVar[int]
+    REMOVE_SECRET_FIELD_NUMBER: _ClassVar[int]
+    ALL_QUEUES_FIELD_NUMBER: _ClassVar[int]
     ALL_NAMESPACES_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -82,10 +84,12 @@ class SetWebhookRequest(_message.Message):
     retry_limit: int
     queues: _containers.RepeatedScalarFieldContainer[str]
     generate_secret: bool
+    remove_secret: bool
+    all_queues: bool
     all_namespaces: bool
     request_id: str
     validate_only: bool
-    def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., secret: _Optional[str] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., generate_secret: _Optional[bool] = ..., all_namespaces: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., url: _Optional[str] = ..., events: _Optional[_Iterable[str]] = ..., secret: _Optional[str] = ..., enabled: _Optional[bool] = ..., retry_limit: _Optional[int] = ..., queues: _Optional[_Iterable[str]] = ..., generate_secret: _Optional[bool] = ..., remove_secret: _Optional[bool] = ..., all_queues: _Optional[bool] = ..., all_namespaces: _Optional[bool] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class SetWebhookResponse(_message.Message):
     __slots__ = ()

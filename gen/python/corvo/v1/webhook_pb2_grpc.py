@@ -113,8 +113,8 @@ class WebhookServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetWebhook(self, request, context):
-        """Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-        except for the secret. A new webhook receives only events that happen after it was created.
+        """Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+        A new webhook receives only events that happen after it was created.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

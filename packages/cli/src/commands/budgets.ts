@@ -2,7 +2,6 @@
 
 import type { CommandGroup } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
-import type { Session } from "../core/session.js";
 import { guardQueueName, rejectWildcard } from "../input/queues.js";
 import { type FieldOverride, parseField } from "../input/request-flags.js";
 import { rpcCommand } from "./rpc-command.js";
@@ -39,19 +38,6 @@ const limitFlag = (flag: string): FieldOverride => ({
     given === "none" ? null : parseField(session, { name: flag, kind: "number", help: [] }, label, given),
 });
 
-/** Finds the budget that `corvo budget set` would replace. Several namespaces can have one for the same target. */
-async function findBudget(session: Session, scope: string, target: string, allNamespaces: boolean) {
-  const budgets = (await session.client.call("listBudgets")).body.filter(
-    (budget) => budget.scope === scope && (scope === "global" || budget.target === target),
-  );
-  if (budgets.length === 0) return undefined;
-  const own = (await session.client.call("whoAmI")).body.namespace;
-  const ownedBy = (owner: string) => budgets.find(({ namespace = "" }) => namespace === owner);
-  // The server owns the budget that its admin sets for another namespace's queue.
-  if (scope === "queue") return ownedBy(own) ?? ownedBy("");
-  return ownedBy(allNamespaces ? "" : own);
-}
-
 const setBudget = rpcCommand("setBudget", {
   command: "set <scope> [target]",
   summary: "create or change a budget",
@@ -66,7 +52,7 @@ const setBudget = rpcCommand("setBudget", {
     "Jobs held by a daily budget resume on the next day (UTC), when you raise the limit, or when you approve them.",
     "A budget covers one namespace. With --all-namespaces, all namespaces share it, so any of them can use it up.",
   ],
-  omit: ["namespace"],
+  omit: ["namespace", "remove_daily_usd", "remove_per_job_usd"],
   overrides: {
     daily_usd: limitFlag("daily"),
     per_job_usd: limitFlag("per-job"),
@@ -78,10 +64,8 @@ const setBudget = rpcCommand("setBudget", {
       rejectWildcard(target);
       await guardQueueName(session, target, `corvo budget set queue ${target}`);
     }
-    // The API replaces all settings at once.
-    const current = await findBudget(session, String(request.scope), target, request.all_namespaces === true);
-    for (const name of ["daily_usd", "per_job_usd", "on_exceed"] as const)
-      if (request[name] === undefined) request[name] = current?.[name];
+    for (const name of ["daily_usd", "per_job_usd"] as const)
+      if (request[name] === null) request[`remove_${name}`] = true;
   },
   name: (_, { request }) => `${request.scope}/${request.target}`,
   success: (_, { request }) => `Budget set for ${request.scope}:${request.target}`,

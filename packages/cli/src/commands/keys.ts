@@ -4,7 +4,7 @@ import type { ApiKey } from "@corvo/gen/corvo/rest-types.js";
 import { type CommandGroup, type CommandSpec, flagValue, requestIdFlag } from "../core/command.js";
 import { exitCodes, Failure, ServerError } from "../core/failure.js";
 import type { Session } from "../core/session.js";
-import { parseChoice } from "../input/values.js";
+import { parseChoice, rejectTogether } from "../input/values.js";
 import { type Invocation, rpcCommand } from "./rpc-command.js";
 
 const builtInRoles = ["readonly", "worker", "app", "operator", "admin"];
@@ -44,6 +44,7 @@ const createKey = rpcCommand("setApiKey", {
   ],
   notes: [
     "Creating the first enabled key turns authentication on permanently, so that key must have the admin role. You can also turn authentication on by starting the server with CORVO_ADMIN_PASSWORD.",
+    "With the --key of an existing key, this command changes the name and the settings that you pass, and keeps all others.",
   ],
   omit: ["enabled"],
   overrides: {
@@ -54,10 +55,14 @@ const createKey = rpcCommand("setApiKey", {
       description: "the key's role: readonly, worker, app, operator, admin or a custom role (default: readonly)",
     },
   },
-  extraFlags: [{ flags: "--disabled", description: "create the key without enabling it" }],
+  extraFlags: [
+    { flags: "--disabled", description: "disable the key, so that the server rejects its requests" },
+    { flags: "--enabled", description: "enable a disabled key again" },
+  ],
   async prepare({ session, request, flags }) {
     await checkRole(session, flagValue(flags, "role"));
-    if (flags.disabled) request.enabled = false;
+    rejectTogether(flags, "enabled", "disabled");
+    if (flags.enabled || flags.disabled) request.enabled = !flags.disabled;
   },
   name: ({ api_key: key }) => key,
   success: ({ api_key: key }) => key,

@@ -44,7 +44,7 @@ function limitsText(limits: RateLimit | undefined): string {
   return shown.map(([name, value]) => `${name}=${value}`).join(" ") || "-";
 }
 
-const limitFlags = new RequestFlags(methods.setNamespaceRateLimit.fields, { omit: ["name"] });
+const limitFlags = new RequestFlags(methods.setNamespaceRateLimit.fields, { omit: ["name", "keep_others"] });
 
 const limitNamespace: CommandSpec = {
   name: "limit",
@@ -70,10 +70,8 @@ const limitNamespace: CommandSpec = {
       const text = current.body.using_defaults ? "The server's limits apply" : limitsText(current.body);
       return printOne(session, current, name, () => session.line(text));
     }
-    // The API replaces all limits at once.
-    const current = flags.clear ? undefined : await session.client.call("getNamespaceRateLimit", { name });
-    const { using_defaults: _, ...kept } = { ...current?.body };
-    const response = await session.client.call("setNamespaceRateLimit", { name, ...kept, ...limits });
+    const request = { name, ...limits, keep_others: flags.clear ? undefined : true };
+    const response = await session.client.call("setNamespaceRateLimit", request);
     session.printChange(response, name, `Limits of ${name} updated`);
   },
 };

@@ -56,6 +56,8 @@ const setWebhook = rpcCommand("setWebhook", {
     queues: "queue",
     secret: { description: "secret that Corvo uses to sign deliveries", mayBeEmpty: false },
     generate_secret: { description: "generate a signing secret, which is shown only once" },
+    remove_secret: { description: "remove the secret, so that deliveries are no longer signed" },
+    all_queues: { description: "send the events of all queues again" },
     retry_limit: {
       min: 1,
       description: "maximum delivery attempts per event, from 1 to 100 (default: 20, which takes about 8 minutes)",
@@ -64,8 +66,6 @@ const setWebhook = rpcCommand("setWebhook", {
   extraFlags: [
     { flags: "--disabled", description: "disable the webhook, so that it receives no new events" },
     { flags: "--enabled", description: "enable a disabled webhook again" },
-    { flags: "--all-queues", description: "send the events of all queues again" },
-    { flags: "--remove-secret", description: "remove the secret, so that deliveries are no longer signed" },
   ],
   async prepare({ session, request, flags }) {
     rejectTogether(flags, "secret", "generate-secret");
@@ -74,15 +74,12 @@ const setWebhook = rpcCommand("setWebhook", {
     rejectTogether(flags, "enabled", "disabled");
     rejectTogether(flags, "queue", "all-queues");
     noteUnknownEventType(session, flagValues(flags, "event"));
-    if (flags.removeSecret) request.secret = "";
-    // The API keeps the secret and whether the webhook is enabled, but replaces the other settings.
+    if (flags.enabled || flags.disabled) request.enabled = !flags.disabled;
     const webhooks = request.id === undefined ? [] : (await session.client.call("listWebhooks")).body;
-    const current = webhooks.find(({ id }) => id === request.id);
-    if (current === undefined || flags.enabled || flags.disabled) request.enabled = !flags.disabled;
-    request.events ??= current?.events;
-    if (!flags.allQueues) request.queues ??= current?.queues;
+    if (webhooks.some(({ id }) => id === request.id)) return;
+    request.enabled ??= true;
     // The server's default of three attempts would not outlast a restart of the receiver.
-    request.retry_limit ??= current?.retry_limit ?? 20;
+    request.retry_limit ??= 20;
   },
   name: ({ id }) => id,
   success: ({ id }) => `Webhook ${id} set`,

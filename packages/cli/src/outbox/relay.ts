@@ -13,7 +13,7 @@ import { createHash } from "node:crypto";
 import { exitCodes, Failure, ServerError } from "../core/failure.js";
 import { featuresOfJob } from "../core/job-features.js";
 import type { Session } from "../core/session.js";
-import { RawJson } from "../text/json.js";
+import { objectFields, RawJson } from "../text/json.js";
 import { SequenceOrder } from "./sequence-order.js";
 import { type Changes, type OutboxTable, type Row, rowBytesMax } from "./table.js";
 
@@ -259,12 +259,20 @@ function jobOf(row: Row, keyField: KeyField): Job | string {
   if (row.key && !fieldOf(job, "request_id"))
     added.request_id ??= createHash("sha256").update(`${row.id} ${row.key} `).update(row.job).digest("base64url");
   const fields = Object.entries(added).map(([name, value]) => `,"${name}":${JSON.stringify(value)}`);
-  return { ...ready, json: `${row.job.trimEnd().slice(0, -1)}${fields.join("")}}` };
+  const text = ["", null].includes(fieldOf(job, "idempotency_key") as string) ? withoutKey(row.job) : row.job;
+  return { ...ready, json: `${text.trimEnd().slice(0, -1)}${fields.join("")}}` };
 }
+
+/** Removes an empty idempotency key, which the server would reject although the row has a key of its own. */
+function withoutKey(json: string): string {
+  const kept = [...objectFields(json)!].filter(([name]) => fold(name) !== fold("idempotency_key"));
+  return `{${kept.map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(",")}}`;
+}
+
+const fold = (name: string): string => name.replaceAll("_", "").toLowerCase();
 
 /** Returns a nested field. Like the server, it ignores case and underscores in the names of fields. */
 function fieldOf(job: unknown, ...path: string[]): unknown {
-  const fold = (name: string): string => name.replaceAll("_", "").toLowerCase();
   let value = job;
   for (const name of path) {
     if (typeof value !== "object" || value === null) return undefined;

@@ -103,11 +103,11 @@ const messageRules = new Map([
   // A key without a rate of its own inherits the limit's rate, so its period or burst can still have an effect.
   rule(SetLimitKeyRequestSchema, rateViolation),
 
-  rule(SetBudgetRequestSchema, ({ scope, target, dailyUsd, perJobUsd }) => {
+  rule(SetBudgetRequestSchema, ({ scope, target, dailyUsd, perJobUsd, removeDailyUsd, removePerJobUsd }) => {
     if (target === "" && scope !== "global")
       return violation("INVALID_BUDGET", "target", `target is required for scope ${quoted(scope)}`);
-    if (dailyUsd !== undefined || perJobUsd !== undefined) return undefined;
-    return violation("INVALID_BUDGET", "daily_usd", "at least one limit is required (daily_usd or per_job_usd)");
+    if (removeDailyUsd && dailyUsd !== undefined) return conflict("remove_daily_usd", "daily_usd");
+    return removePerJobUsd && perJobUsd !== undefined ? conflict("remove_per_job_usd", "per_job_usd") : undefined;
   }),
 
   rule(SetApprovalPolicyRequestSchema, ({ tagsJson }) => {
@@ -121,10 +121,12 @@ const messageRules = new Map([
     );
   }),
 
-  // A webhook whose host is no longer allowed can still be disabled.
-  rule(SetWebhookRequestSchema, ({ url, enabled }, { checkHost }) =>
-    urlViolation(url, "url", "INVALID_WEBHOOK", enabled === false ? undefined : checkHost),
-  ),
+  rule(SetWebhookRequestSchema, ({ url, enabled, secret, removeSecret, queues, allQueues }, { checkHost }) => {
+    if (removeSecret && secret) return conflict("remove_secret", "secret");
+    if (allQueues && queues.length > 0) return conflict("all_queues", "queues");
+    // A webhook whose host is no longer allowed can still be disabled.
+    return urlViolation(url, "url", "INVALID_WEBHOOK", enabled === false ? undefined : checkHost);
+  }),
 
   rule(SetRetentionRequestSchema, ({ completedMs, deadMs, cancelledMs, maxBytes }) =>
     (completedMs ?? deadMs ?? cancelledMs ?? maxBytes) === undefined

@@ -345,6 +345,10 @@ function setBudget(state: State, command: CommandOf<"setBudget">): Outcome {
   const { scope, dailyUsd, perJobUsd, onExceed, of: namespace = "" } = command;
   const target = scope === "global" ? "*" : command.target;
   const old = budgetOf(state, command);
+  const daily = dailyUsd !== undefined ? nanos(dailyUsd) : command.removeDailyUsd ? undefined : old?.daily;
+  const perJob = perJobUsd !== undefined ? nanos(perJobUsd) : command.removePerJobUsd ? undefined : old?.perJob;
+  if (daily === undefined && perJob === undefined)
+    return { kind: "refused", code: "invalid_argument", reason: "INVALID_BUDGET" };
   const startMs = today(state) * dayMs;
   const inReach = state.reports.filter(({ queue }) =>
     scope === "global" ? namespace === "" || namespaceOf(queue) === namespace : queue === target,
@@ -354,12 +358,12 @@ function setBudget(state: State, command: CommandOf<"setBudget">): Outcome {
     scope,
     target,
     namespace,
-    daily: dailyUsd === undefined ? undefined : nanos(dailyUsd),
-    perJob: perJobUsd === undefined ? undefined : nanos(perJobUsd),
-    onExceed: onExceed || "hold",
+    daily,
+    perJob,
+    onExceed: onExceed || (old?.onExceed ?? "hold"),
     spent: old ? spent(state, old) : scope === "tag" ? 0 : before.reduce((sum, report) => sum + report.nanos, 0),
     day: today(state),
-    dueMs: dailyUsd === undefined ? undefined : (today(state) + 1) * dayMs,
+    dueMs: daily === undefined ? undefined : (today(state) + 1) * dayMs,
     made: ++state.made,
     countsSince: old?.countsSince ?? (scope === "tag" ? state.made : 0),
   };

@@ -301,6 +301,8 @@ type HandWrittenCommand =
       target: string;
       dailyUsd?: number;
       perJobUsd?: number;
+      removeDailyUsd?: boolean;
+      removePerJobUsd?: boolean;
       onExceed: "" | "hold" | "reject" | "alert_only";
       /** The namespace whose jobs the budget covers. Without it, the budget covers the whole server. */
       of?: string;

@@ -203,7 +203,7 @@ function addStep(
   left: object,
 ): string {
   const given: unknown = payload ? JSON.parse(payload) : {};
-  const own = typeof given === "object" && given !== null && !Array.isArray(given) ? given : {};
+  const own = typeof given === "object" && !Array.isArray(given) ? (given ?? {}) : { payload: given };
   const rest = Object.fromEntries(Object.entries(left).filter(([name]) => !(name in own)));
   const { jobId } = addJob(
     state,

@@ -25,6 +25,8 @@ export interface Placement {
 export interface IncomingRequest {
   /** The path without the query. */
   readonly path: string;
+  /** Whether the URL has query parameters. */
+  readonly hasQuery: boolean;
   readonly verb: string;
   readonly header: IncomingHttpHeaders;
   /** The address of the client. */

@@ -209,6 +209,7 @@ export class Http1Server {
       res.shouldKeepAlive = false;
     this.router.route({
       path,
+      hasQuery: req.url.length > path.length + 1,
       verb,
       header: req.headers,
       peer: guard.peer,

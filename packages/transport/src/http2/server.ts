@@ -157,8 +157,10 @@ export class Http2Server {
     const exchange = (): Http2Exchange => new Http2Exchange(stream, header, guard, this.context, more);
     stream.on("error", ignoreReset);
     if (verb === "CONNECT") return refuse(exchange(), 405, { allow: "GET, POST" });
+    const path = pathOf(url);
     const incoming: IncomingRequest = {
-      path: pathOf(url),
+      path,
+      hasQuery: url.length > path.length + 1,
       verb,
       header,
       peer: guard.peer,

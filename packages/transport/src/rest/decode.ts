@@ -302,7 +302,7 @@ export class JsonToProto extends JsonValues {
     if (this.buf[this.pos] === 0x7b || this.buf[this.pos] === 0x6e) return;
     this.ignore("value", () => {
       const field = this.path();
-      return { field, text: `the value of ${quotedAscii(field)} is ignored (use a JSON object)` };
+      return { field, text: `the value of ${quotedAscii(field)} is wrapped in a field "payload" (use a JSON object)` };
     });
   }
 

@@ -53,21 +53,33 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     const namespace = request.namespace || who.namespace;
     if (call.header(mustExistHeader) !== undefined && !guard.directory.knowsNamespace(namespace))
       throw noNamespace(namespace);
-    const expiresAtMs = request.expiresAt === "" ? 0 : parseRfc3339(request.expiresAt);
-    if (expiresAtMs === undefined) throw invalid("expires_at", "expires_at must be RFC3339 timestamp");
-    const role = request.role || "readonly";
-    guard.granting.assertMayGrantRoles(who, [role]);
-    guard.granting.assertMayGrantReach(who, { namespace, queueScope: request.queueScope, expiresAtMs });
-    if (guard.directory.open && request.enabled !== false)
-      checkFirstKey({ role, namespace, queueScope: request.queueScope, expiresAtMs }, deps.nowMs());
+    const givenExpiryMs = request.expiresAt === "" ? 0 : parseRfc3339(request.expiresAt);
+    if (givenExpiryMs === undefined) throw invalid("expires_at", "expires_at must be RFC3339 timestamp");
     const text = (): string => (given !== "" ? given : generateKey(deps, who, namespace, request.requestId));
-    if (guard.directory.hasSecret) {
-      const hash = guard.directory.hashOf(text());
+    const hash = guard.directory.hasSecret ? guard.directory.hashOf(text()) : undefined;
+    if (hash !== undefined) {
+      // The remaining checks depend on whether the key exists, so their errors would confirm a guess.
       if (given !== "") limitGuesses(guard, who, hash);
-      assertMayChange(guard, who, hash, role);
+      assertMayChange(guard, who, hash);
+    }
+    // An update keeps the settings that it omits. Changes of access run one at a time, so `before` stays current.
+    const before = given === "" || hash === undefined ? undefined : guard.directory.key(hash)?.command;
+    const role = request.role || before?.role || "readonly";
+    const queueScope = request.queueScope || (before?.queueScope ?? "");
+    const expiresAtMs = givenExpiryMs || Number(before?.expiresAtMs ?? 0);
+    const enabled = request.enabled ?? !before?.disabled;
+    guard.granting.assertMayGrantRoles(who, [role]);
+    guard.granting.assertMayGrantReach(who, { namespace, queueScope, expiresAtMs });
+    if (guard.directory.open && enabled) checkFirstKey({ role, namespace, queueScope, expiresAtMs }, deps.nowMs());
+    if (hash !== undefined) {
       checkChosenKey(guard, who, given, hash);
       if (request.namespace === "") checkNamespaceIsKept(guard, hash, namespace);
     }
+    if (before?.namespace !== namespace && guard.directory.wasDeleted(namespace))
+      throw invalid(
+        "namespace",
+        `The namespace ${namespace} was deleted. Create it again before you give it a key, or choose another namespace.`,
+      );
     if (request.validateOnly) {
       call.addHeader("corvo-validate-only", "true");
       return {};
@@ -79,10 +91,6 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
       checkQuota(guard, namespace);
       checkUnambiguous(guard, key, keyHash);
     }
-    // An update keeps the restrictions that it omits, except for the server's first key, which must have none.
-    const before =
-      guard.directory.open && request.enabled !== false ? undefined : guard.directory.key(keyHash)?.command;
-    const queueScope = request.queueScope || (before?.queueScope ?? "");
     checkScopes(guard, namespace, keyHash, queueScope);
     await submit(deps, call, Verb.SET_API_KEY, ApiKeyCommandSchema, {
       keyHash,
@@ -90,8 +98,8 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
       namespace,
       role,
       queueScope,
-      disabled: request.enabled === false,
-      expiresAtMs: BigInt(expiresAtMs || (before?.expiresAtMs ?? 0)),
+      disabled: !enabled,
+      expiresAtMs: BigInt(expiresAtMs),
       requestId: storedId(request.requestId),
     });
     return { status: "ok", apiKey: key, keyHash };
@@ -277,12 +285,12 @@ function spendGuess(guard: Guard, who: Principal): void {
   if (limited !== undefined) throw limited;
 }
 
-/** Throws unless the caller may see the key and may grant all its roles. A change keeps the key's additional roles. */
-function assertMayChange(guard: Guard, who: Principal, keyHash: string, role: string): void {
+/** Throws unless the caller may see the key and may grant the additional roles, which a change keeps. */
+function assertMayChange(guard: Guard, who: Principal, keyHash: string): void {
   if (!reachable(guard, who, keyHash))
     throw forbidden("You cannot change this key because it belongs to another user.");
   assertMayRevoke(guard, who, keyHash);
-  guard.granting.assertMayGrantRoles(who, [role, ...(guard.directory.identityOf(keyHash)?.roles ?? [])]);
+  guard.granting.assertMayGrantRoles(who, guard.directory.identityOf(keyHash)?.roles ?? []);
 }
 
 /**

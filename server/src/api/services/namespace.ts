@@ -35,6 +35,7 @@ export const namespaceService = (deps: ClusterServiceDeps): Handlers<typeof pb.N
       const call = callOf(context);
       checkShard(deps, request.shard);
       if (!principal(call).overAll) checkQuota(deps, request.name);
+      if (!request.restore) checkNothingIsInherited(deps, request.name);
       return changes.createNamespace(request, context);
     },
     deleteNamespace(request, context) {
@@ -72,6 +73,23 @@ function checkShard({ shards: { length } }: ClusterServiceDeps, shard: number | 
       ? "this server has only shard 0. Leave out the shard, or start a new server with --raft-shards"
       : `this server has ${length} shards, so use 0 to ${length - 1}`;
   throw invalid("shard", `Invalid shard ${shard}: ${remedy}.`, "VALIDATION_ERROR");
+}
+
+/** Throws if a new namespace would get the keys, jobs or secrets of a deleted one, which may have been another tenant's. */
+function checkNothingIsInherited({ guard: { directory }, shards }: ClusterServiceDeps, name: string): void {
+  directory.refresh();
+  if (!directory.wasDeleted(name)) return;
+  const hasData = shards.some(
+    ({ replica: { engine } }) =>
+      engine.memoryOf(name) > 0 ||
+      !engine.reads({ flags: 0, namespace: name }).eachQueue()[Symbol.iterator]().next().done,
+  );
+  if (!hasData && directory.countKeys(name) === 0) return;
+  throw rejected(
+    "ALREADY_EXISTS",
+    `The deleted namespace "${name}" still has API keys or data, which a new namespace of that name would inherit. Choose another name, or set "restore" to bring the namespace back for its former owner.`,
+    { field: "name" },
+  );
 }
 
 /** A deleted namespace never frees its number, so only admins of the whole server may create more than this many. */

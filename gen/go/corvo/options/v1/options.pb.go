@@ -514,8 +514,8 @@ type FieldRules struct {
 	// The texts that have a meaning, separated by spaces. Unlike with `words`, any other text is accepted and means the
 	// default, because clients of Corvo v0.3 rely on that. REST reports it in the header `Corvo-Warning`.
 	KnownWords string `protobuf:"bytes,38,opt,name=known_words,json=knownWords,proto3" json:"known_words,omitempty"`
-	// With `json_text`: only an object or `null` has a meaning. Any other value is accepted and dropped, as in Corvo v0.3.
-	// REST reports it in the header `Corvo-Warning`.
+	// With `json_text`: the value should be an object or `null`. Any other value is accepted, as in Corvo v0.3, and
+	// wrapped in an object. REST reports it in the header `Corvo-Warning`.
 	ExpectsObject bool `protobuf:"varint,45,opt,name=expects_object,json=expectsObject,proto3" json:"expects_object,omitempty"`
 	// The maximum size in bytes of a JSON text, or of all entries of a list together. The server checks the syntax of a
 	// `json_text` field only if the field has this option or `payload`.

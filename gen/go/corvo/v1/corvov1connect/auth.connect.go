@@ -95,7 +95,7 @@ type AuthServiceClient interface {
 	// namespaces. The response never contains the secret keys themselves.
 	ListApiKeys(context.Context, *connect.Request[v1.ListApiKeysRequest]) (*connect.Response[v1.ListApiKeysResponse], error)
 	// Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-	// cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+	// cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
 	SetApiKey(context.Context, *connect.Request[v1.SetApiKeyRequest]) (*connect.Response[v1.SetApiKeyResponse], error)
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
 	// the key does not exist.
@@ -405,7 +405,7 @@ type AuthServiceHandler interface {
 	// namespaces. The response never contains the secret keys themselves.
 	ListApiKeys(context.Context, *connect.Request[v1.ListApiKeysRequest]) (*connect.Response[v1.ListApiKeysResponse], error)
 	// Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-	// cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+	// cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
 	SetApiKey(context.Context, *connect.Request[v1.SetApiKeyRequest]) (*connect.Response[v1.SetApiKeyResponse], error)
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
 	// the key does not exist.

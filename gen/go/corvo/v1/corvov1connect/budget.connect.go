@@ -56,8 +56,8 @@ type BudgetServiceClient interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
 	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
 	ListBudgets(context.Context, *connect.Request[v1.ListBudgetsRequest]) (*connect.Response[v1.ListBudgetsResponse], error)
-	// Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-	// the old budget was holding can run again.
+	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+	// omit. If you raise a limit, the jobs that it was holding can run again.
 	SetBudget(context.Context, *connect.Request[v1.SetBudgetRequest]) (*connect.Response[v1.SetBudgetResponse], error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *connect.Request[v1.DeleteBudgetRequest]) (*connect.Response[v1.DeleteBudgetResponse], error)
@@ -155,8 +155,8 @@ type BudgetServiceHandler interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
 	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
 	ListBudgets(context.Context, *connect.Request[v1.ListBudgetsRequest]) (*connect.Response[v1.ListBudgetsResponse], error)
-	// Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-	// the old budget was holding can run again.
+	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+	// omit. If you raise a limit, the jobs that it was holding can run again.
 	SetBudget(context.Context, *connect.Request[v1.SetBudgetRequest]) (*connect.Response[v1.SetBudgetResponse], error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *connect.Request[v1.DeleteBudgetRequest]) (*connect.Response[v1.DeleteBudgetResponse], error)

@@ -65,8 +65,8 @@ const (
 type WebhookServiceClient interface {
 	// Returns all webhooks, oldest first, without their secrets.
 	ListWebhooks(context.Context, *connect.Request[v1.ListWebhooksRequest]) (*connect.Response[v1.ListWebhooksResponse], error)
-	// Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-	// except for the secret. A new webhook receives only events that happen after it was created.
+	// Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+	// A new webhook receives only events that happen after it was created.
 	SetWebhook(context.Context, *connect.Request[v1.SetWebhookRequest]) (*connect.Response[v1.SetWebhookResponse], error)
 	// Deletes a webhook and discards its pending deliveries. The request succeeds even if the webhook does not exist.
 	DeleteWebhook(context.Context, *connect.Request[v1.DeleteWebhookRequest]) (*connect.Response[v1.DeleteWebhookResponse], error)
@@ -206,8 +206,8 @@ func (c *webhookServiceClient) SetCallbackSecret(ctx context.Context, req *conne
 type WebhookServiceHandler interface {
 	// Returns all webhooks, oldest first, without their secrets.
 	ListWebhooks(context.Context, *connect.Request[v1.ListWebhooksRequest]) (*connect.Response[v1.ListWebhooksResponse], error)
-	// Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-	// except for the secret. A new webhook receives only events that happen after it was created.
+	// Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+	// A new webhook receives only events that happen after it was created.
 	SetWebhook(context.Context, *connect.Request[v1.SetWebhookRequest]) (*connect.Response[v1.SetWebhookResponse], error)
 	// Deletes a webhook and discards its pending deliveries. The request succeeds even if the webhook does not exist.
 	DeleteWebhook(context.Context, *connect.Request[v1.DeleteWebhookRequest]) (*connect.Response[v1.DeleteWebhookResponse], error)

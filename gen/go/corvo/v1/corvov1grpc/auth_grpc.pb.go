@@ -62,7 +62,7 @@ type AuthServiceClient interface {
 	// namespaces. The response never contains the secret keys themselves.
 	ListApiKeys(ctx context.Context, in *ListApiKeysRequest, opts ...grpc.CallOption) (*ListApiKeysResponse, error)
 	// Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-	// cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+	// cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
 	SetApiKey(ctx context.Context, in *SetApiKeyRequest, opts ...grpc.CallOption) (*SetApiKeyResponse, error)
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
 	// the key does not exist.
@@ -324,7 +324,7 @@ type AuthServiceServer interface {
 	// namespaces. The response never contains the secret keys themselves.
 	ListApiKeys(context.Context, *ListApiKeysRequest) (*ListApiKeysResponse, error)
 	// Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-	// cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+	// cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
 	SetApiKey(context.Context, *SetApiKeyRequest) (*SetApiKeyResponse, error)
 	// Revokes an API key. Later requests with the key fail, and its open streams are closed. The request succeeds even if
 	// the key does not exist.

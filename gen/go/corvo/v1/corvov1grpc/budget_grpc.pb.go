@@ -43,8 +43,8 @@ type BudgetServiceClient interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
 	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
 	ListBudgets(ctx context.Context, in *ListBudgetsRequest, opts ...grpc.CallOption) (*ListBudgetsResponse, error)
-	// Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-	// the old budget was holding can run again.
+	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+	// omit. If you raise a limit, the jobs that it was holding can run again.
 	SetBudget(ctx context.Context, in *SetBudgetRequest, opts ...grpc.CallOption) (*SetBudgetResponse, error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(ctx context.Context, in *DeleteBudgetRequest, opts ...grpc.CallOption) (*DeleteBudgetResponse, error)
@@ -127,8 +127,8 @@ type BudgetServiceServer interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
 	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
 	ListBudgets(context.Context, *ListBudgetsRequest) (*ListBudgetsResponse, error)
-	// Creates a budget, or replaces the budget that has the same scope and target. If the new limit is higher, jobs that
-	// the old budget was holding can run again.
+	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
+	// omit. If you raise a limit, the jobs that it was holding can run again.
 	SetBudget(context.Context, *SetBudgetRequest) (*SetBudgetResponse, error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *DeleteBudgetRequest) (*DeleteBudgetResponse, error)

@@ -53,8 +53,8 @@ const (
 type WebhookServiceClient interface {
 	// Returns all webhooks, oldest first, without their secrets.
 	ListWebhooks(ctx context.Context, in *ListWebhooksRequest, opts ...grpc.CallOption) (*ListWebhooksResponse, error)
-	// Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-	// except for the secret. A new webhook receives only events that happen after it was created.
+	// Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+	// A new webhook receives only events that happen after it was created.
 	SetWebhook(ctx context.Context, in *SetWebhookRequest, opts ...grpc.CallOption) (*SetWebhookResponse, error)
 	// Deletes a webhook and discards its pending deliveries. The request succeeds even if the webhook does not exist.
 	DeleteWebhook(ctx context.Context, in *DeleteWebhookRequest, opts ...grpc.CallOption) (*DeleteWebhookResponse, error)
@@ -182,8 +182,8 @@ func (c *webhookServiceClient) SetCallbackSecret(ctx context.Context, in *SetCal
 type WebhookServiceServer interface {
 	// Returns all webhooks, oldest first, without their secrets.
 	ListWebhooks(context.Context, *ListWebhooksRequest) (*ListWebhooksResponse, error)
-	// Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its default,
-	// except for the secret. A new webhook receives only events that happen after it was created.
+	// Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+	// A new webhook receives only events that happen after it was created.
 	SetWebhook(context.Context, *SetWebhookRequest) (*SetWebhookResponse, error)
 	// Deletes a webhook and discards its pending deliveries. The request succeeds even if the webhook does not exist.
 	DeleteWebhook(context.Context, *DeleteWebhookRequest) (*DeleteWebhookResponse, error)

@@ -430,7 +430,7 @@ export type SetApiKeyRequest = Message<"corvo.v1.SetApiKeyRequest"> & {
   expiresAt: string;
 
   /**
-   * Whether the key can be used. The default is true.
+   * Whether the key can be used. If you omit this field, a new key is enabled, and an existing key stays as it is.
    *
    * @generated from field: optional bool enabled = 7;
    */
@@ -1749,7 +1749,7 @@ export const AuthService: GenService<{
   },
   /**
    * Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response, because you
-   * cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give new ones.
+   * cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays disabled.
    *
    * @generated from rpc corvo.v1.AuthService.SetApiKey
    */

@@ -347,6 +347,8 @@ export class SetBudgetRequestReader extends Reader {
   hasPerJobUsd = false;
   onExceedStart = 0;
   onExceedEnd = 0;
+  removeDailyUsd = false;
+  removePerJobUsd = false;
   requestIdStart = 0;
   requestIdEnd = 0;
   namespaceStart = 0;
@@ -369,6 +371,8 @@ export class SetBudgetRequestReader extends Reader {
     this.hasPerJobUsd = false;
     this.onExceedStart = 0;
     this.onExceedEnd = 0;
+    this.removeDailyUsd = false;
+    this.removePerJobUsd = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.namespaceStart = 0;
@@ -466,6 +470,38 @@ export class SetBudgetRequestReader extends Reader {
           this.onExceedEnd = pos += n;
           break;
         }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.removeDailyUsd = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.removeDailyUsd = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.removePerJobUsd = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.removePerJobUsd = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -509,8 +545,8 @@ export class SetBudgetRequestReader extends Reader {
         }
         case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -525,8 +561,8 @@ export class SetBudgetRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -555,6 +591,8 @@ export const SetBudgetRequestTag = {
   dailyUsd: 25,
   perJobUsd: 33,
   onExceed: 42,
+  removeDailyUsd: 48,
+  removePerJobUsd: 56,
   requestId: 882,
   namespace: 898,
   allNamespaces: 904,
@@ -568,6 +606,8 @@ export interface SetBudgetRequestInit {
   dailyUsd?: number;
   perJobUsd?: number;
   onExceed?: string | Uint8Array;
+  removeDailyUsd?: boolean;
+  removePerJobUsd?: boolean;
   requestId?: string | Uint8Array;
   namespace?: string | Uint8Array;
   allNamespaces?: boolean;
@@ -581,6 +621,8 @@ export function encodeSetBudgetRequest(w: Writer, init: SetBudgetRequestInit): v
   if (init.dailyUsd !== undefined) putDouble(w, 25, init.dailyUsd);
   if (init.perJobUsd !== undefined) putDouble(w, 33, init.perJobUsd);
   if (init.onExceed !== undefined && init.onExceed.length > 0) putStringOrBytes(w, 42, init.onExceed);
+  if (init.removeDailyUsd !== undefined && init.removeDailyUsd) putBool(w, 48, init.removeDailyUsd);
+  if (init.removePerJobUsd !== undefined && init.removePerJobUsd) putBool(w, 56, init.removePerJobUsd);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.namespace !== undefined && init.namespace.length > 0) putStringOrBytes(w, 898, init.namespace);
   if (init.allNamespaces !== undefined && init.allNamespaces) putBool(w, 904, init.allNamespaces);

@@ -14,6 +14,7 @@ export class CreateNamespaceRequestReader extends Reader {
   nameEnd = 0;
   shard = 0;
   hasShard = false;
+  restore = false;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -27,6 +28,7 @@ export class CreateNamespaceRequestReader extends Reader {
     this.nameEnd = 0;
     this.shard = 0;
     this.hasShard = false;
+    this.restore = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
@@ -81,6 +83,22 @@ export class CreateNamespaceRequestReader extends Reader {
           this.hasShard = true;
           break;
         }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.restore = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.restore = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -106,8 +124,8 @@ export class CreateNamespaceRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -133,6 +151,7 @@ export class CreateNamespaceRequestReader extends Reader {
 export const CreateNamespaceRequestTag = {
   name: 10,
   shard: 16,
+  restore: 24,
   requestId: 882,
   validateOnly: 1520,
 } as const;
@@ -141,6 +160,7 @@ export const CreateNamespaceRequestTag = {
 export interface CreateNamespaceRequestInit {
   name?: string | Uint8Array;
   shard?: number;
+  restore?: boolean;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
@@ -149,6 +169,7 @@ export interface CreateNamespaceRequestInit {
 export function encodeCreateNamespaceRequest(w: Writer, init: CreateNamespaceRequestInit): void {
   if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
   if (init.shard !== undefined) putInt32(w, 16, init.shard);
+  if (init.restore !== undefined && init.restore) putBool(w, 24, init.restore);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
@@ -287,6 +308,7 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
   hasWriteRps = false;
   writeBurst = -0;
   hasWriteBurst = false;
+  keepOthers = false;
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
@@ -306,6 +328,7 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
     this.hasWriteRps = false;
     this.writeBurst = 0;
     this.hasWriteBurst = false;
+    this.keepOthers = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
@@ -384,6 +407,22 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
           this.hasWriteBurst = true;
           break;
         }
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.keepOthers = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.keepOthers = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -409,8 +448,8 @@ export class SetNamespaceRateLimitRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -439,6 +478,7 @@ export const SetNamespaceRateLimitRequestTag = {
   readBurst: 25,
   writeRps: 33,
   writeBurst: 41,
+  keepOthers: 48,
   requestId: 882,
   validateOnly: 1520,
 } as const;
@@ -450,6 +490,7 @@ export interface SetNamespaceRateLimitRequestInit {
   readBurst?: number;
   writeRps?: number;
   writeBurst?: number;
+  keepOthers?: boolean;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
 }
@@ -461,6 +502,7 @@ export function encodeSetNamespaceRateLimitRequest(w: Writer, init: SetNamespace
   if (init.readBurst !== undefined) putDouble(w, 25, init.readBurst);
   if (init.writeRps !== undefined) putDouble(w, 33, init.writeRps);
   if (init.writeBurst !== undefined) putDouble(w, 41, init.writeBurst);
+  if (init.keepOthers !== undefined && init.keepOthers) putBool(w, 48, init.keepOthers);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }

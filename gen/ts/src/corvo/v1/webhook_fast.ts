@@ -27,6 +27,8 @@ export class SetWebhookRequestReader extends Reader {
   queuesStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   queuesEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   generateSecret = false;
+  removeSecret = false;
+  allQueues = false;
   allNamespaces = false;
   requestIdStart = 0;
   requestIdEnd = 0;
@@ -50,6 +52,8 @@ export class SetWebhookRequestReader extends Reader {
     this.retryLimit = 0;
     this.queuesCount = 0;
     this.generateSecret = false;
+    this.removeSecret = false;
+    this.allQueues = false;
     this.allNamespaces = false;
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
@@ -218,6 +222,38 @@ export class SetWebhookRequestReader extends Reader {
           }
           break;
         }
+        case 9: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.removeSecret = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.removeSecret = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.allQueues = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.allQueues = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -243,8 +279,8 @@ export class SetWebhookRequestReader extends Reader {
         }
         case 113: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -259,8 +295,8 @@ export class SetWebhookRequestReader extends Reader {
         }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -292,6 +328,8 @@ export const SetWebhookRequestTag = {
   retryLimit: 48,
   queues: 58,
   generateSecret: 64,
+  removeSecret: 72,
+  allQueues: 80,
   allNamespaces: 904,
   requestId: 882,
   validateOnly: 1520,
@@ -307,6 +345,8 @@ export interface SetWebhookRequestInit {
   retryLimit?: number;
   queues?: readonly (string | Uint8Array)[];
   generateSecret?: boolean;
+  removeSecret?: boolean;
+  allQueues?: boolean;
   allNamespaces?: boolean;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
@@ -322,6 +362,8 @@ export function encodeSetWebhookRequest(w: Writer, init: SetWebhookRequestInit):
   if (init.retryLimit !== undefined && init.retryLimit !== 0) putInt32(w, 48, init.retryLimit);
   if (init.queues !== undefined) for (const one of init.queues) putStringOrBytes(w, 58, one);
   if (init.generateSecret !== undefined && init.generateSecret) putBool(w, 64, init.generateSecret);
+  if (init.removeSecret !== undefined && init.removeSecret) putBool(w, 72, init.removeSecret);
+  if (init.allQueues !== undefined && init.allQueues) putBool(w, 80, init.allQueues);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.allNamespaces !== undefined && init.allNamespaces) putBool(w, 904, init.allNamespaces);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);

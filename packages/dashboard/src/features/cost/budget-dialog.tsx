@@ -59,15 +59,17 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
       : dailyUsd === undefined && perJobUsd === undefined
         ? "Set at least one limit"
         : (wrong(dailyUsd) ?? wrong(perJobUsd));
+  const removeDailyUsd = dailyUsd === undefined && budget?.dailyUsd !== undefined;
+  const removePerJobUsd = perJobUsd === undefined && budget?.perJobUsd !== undefined;
   const set = call(
     BudgetService.method.setBudget,
-    { scope, target: budgetTarget, ...fields, dailyUsd, perJobUsd, onExceed },
+    { scope, target: budgetTarget, ...fields, dailyUsd, perJobUsd, removeDailyUsd, removePerJobUsd, onExceed },
     flags === undefined
       ? ""
       : corvo(
           ...["budget", "set", scope, scope !== "global" && (budgetTarget || "NAME")],
-          ...flag("daily", dailyUsd ?? (budget?.dailyUsd !== undefined && "none")),
-          ...flag("per-job", perJobUsd ?? (budget?.perJobUsd !== undefined && "none")),
+          ...flag("daily", dailyUsd ?? (removeDailyUsd && "none")),
+          ...flag("per-job", perJobUsd ?? (removePerJobUsd && "none")),
           ...flag("on-exceed", onExceed),
           ...flags,
         ),

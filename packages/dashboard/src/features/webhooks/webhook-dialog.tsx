@@ -33,8 +33,9 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
     {
       id: webhook?.id,
       url: url.trim(),
-      events: eventNames,
+      events: webhook !== undefined && eventNames.length === 0 ? ["*"] : eventNames,
       queues: queueNames,
+      allQueues: Boolean(webhook?.queues.length) && queueNames.length === 0,
       enabled,
       allNamespaces,
       retryLimit: webhook?.retryLimit ?? 20, // the default of `corvo webhook set`

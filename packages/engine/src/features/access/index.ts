@@ -47,7 +47,10 @@ const namespaces = defineTable({
 });
 /** The key is the user, and the value is the session's ID. The user's sessions that expire by `allUntilMs` are over too. */
 const signOuts = defineTable({ kind: 53, ...server, numbers: ["expiresAtMs", "allUntilMs"] });
-/** The rows "sso" and "auth_secret". After the first enabled API key, `hadKeys` requires authentication permanently. */
+/**
+ * The rows are "sso", "auth_secret", and a `deletedMark` for each deleted namespace. After the first enabled API key,
+ * `hadKeys` requires authentication permanently.
+ */
 const settings = defineTable({
   kind: 20,
   ...server,
@@ -132,11 +135,12 @@ export const access = defineFeature({
       if (ensureNamespace(s, name, shard) === undefined) return tooManyNamespaces();
       return { name, status: "created", shard: s.placement.shards > 1 ? s.placement.byName.get(name) : undefined };
     }),
-    // The namespace's keys, queues and jobs stay.
+    // The namespace's keys, queues and jobs stay, so a mark keeps its name from going to another tenant by mistake.
     command(NamespaceService.method.deleteNamespace, (s, { name }) => {
       const namespace = find(s, namespaces, name);
       if (namespace === undefined) return refuse("NOT_FOUND", `namespace "${name}" not found`);
       namespace.remove();
+      settings.add(s, noNamespace, deletedMark(name));
       noteChange(s, "namespace", name);
       return { status: "deleted" };
     }),
@@ -144,7 +148,10 @@ export const access = defineFeature({
       const { name } = request;
       const namespace = name === defaultNamespace ? ensureNamespace(s, name) : find(s, namespaces, name);
       if (namespace === undefined) return refuse("NOT_FOUND", `namespace "${name}" not found`);
-      namespace.save(request);
+      const kept = request.keepOthers ? readNamespace(namespace).limits : {};
+      const { readRps = kept.readRps, readBurst = kept.readBurst } = request;
+      const { writeRps = kept.writeRps, writeBurst = kept.writeBurst } = request;
+      namespace.save({ ...request, readRps, readBurst, writeRps, writeBurst });
       noteChange(s, "namespace", name);
       return { status: "updated" };
     }),
@@ -174,6 +181,7 @@ export const access = defineFeature({
     namespaces: (s): StoredNamespace[] => Array.from(namespaces.rows(s), readNamespace),
     namespace: (s, _tenant, name: string): StoredNamespace | undefined =>
       namespaces.findAll(s, noNamespace, name).map(readNamespace)[0],
+    wasNamespaceDeleted: (s, _tenant, name: string): boolean => find(s, settings, deletedMark(name)) !== undefined,
     /** Returns the sessions that a user has ended. All sessions that expire by `allUntilMs` are over too. */
     signOuts(s, _tenant, user: string): { ids: string[]; allUntilMs: number } {
       const rows = signOuts.findAll(s, noNamespace, user);
@@ -203,6 +211,10 @@ function find<R extends AnyRow>(s: State, table: Table<R>, key: Key): R | undefi
   return table.find(s, noNamespace, key);
 }
 
+function deletedMark(namespace: string): string {
+  return `deleted ${namespace}`;
+}
+
 function noteChange(s: State, what: AuthChange["what"], name: string): void {
   changes(s).version++;
   changes(s).list.push({ what, name });
@@ -219,7 +231,9 @@ function setApiKey(s: State, request: ApiKeyCommand): Refusal | undefined {
   const known = find(s, apiKeys, keyHash);
   if (known === undefined && apiKeys.count(s) >= keysMax)
     return tooMany(`The server already has ${keysMax} API keys`, keysMax);
-  if (isOther(namespace) && ensureNamespace(s, namespace) === undefined) return tooManyNamespaces();
+  // Changing a key of a deleted namespace, for example to disable it, must not bring the namespace back.
+  const isNewInNamespace = known?.load().namespace !== namespace;
+  if (isNewInNamespace && isOther(namespace) && ensureNamespace(s, namespace) === undefined) return tooManyNamespaces();
   const key = known ?? apiKeys.add(s, noNamespace, keyHash);
   key.save(request);
   if (known === undefined) key.createdMs = s.logTimeMs;
@@ -236,6 +250,7 @@ function ensureNamespace(s: State, name: string, shard?: number): RowIn<typeof n
   const known = find(s, namespaces, name);
   const bytes = encodeUtf8(name);
   if (known !== undefined || getOrCreateNamespace(s, bytes, 0, bytes.length, shard) === unknownNamespace) return known;
+  find(s, settings, deletedMark(name))?.remove();
   const row = namespaces.add(s, noNamespace, name);
   row.createdMs = s.logTimeMs;
   noteChange(s, "namespace", name);

@@ -228,12 +228,21 @@ function setBudget(s: State, request: SetBudgetRequest) {
   const { scope, dailyUsd, perJobUsd } = request;
   if (!budgetScopes.includes(scope))
     return refuse("INVALID_BUDGET", `invalid budget scope: ${JSON.stringify(scope)}`, { field: "scope" });
-  const onExceed = onExceedNames.indexOf(request.onExceed || "hold");
-  if (onExceed === -1)
+  if (!onExceedNames.includes(request.onExceed))
     return refuse("INVALID_BUDGET", `invalid on_exceed: ${quoted(request.onExceed)}`, { field: "on_exceed" });
   const key = requestedBudget(s, request);
   if (isRefusal(key)) return key;
   const old = findBudget(s, key);
+  // An update keeps the settings that it omits.
+  const limit = (usd: number | undefined, isRemoved: boolean, current = -1): number =>
+    usd !== undefined ? nanosOf(usd) : isRemoved ? -1 : current;
+  const dailyLimit = limit(dailyUsd, request.removeDailyUsd, old?.dailyLimit);
+  const perJobLimit = limit(perJobUsd, request.removePerJobUsd, old?.perJobLimit);
+  if (dailyLimit < 0 && perJobLimit < 0)
+    return refuse("INVALID_BUDGET", "at least one limit is required (daily_usd or per_job_usd)", {
+      field: "daily_usd",
+    });
+  const onExceed = onExceedNames.indexOf(request.onExceed) || (old?.onExceed ?? onExceedNames.indexOf("hold"));
   const refusal =
     (scope === "queue" ? fullNameRefusal(key.target, "target") : undefined) ??
     (old ? undefined : budgetQuotaRefusal(s, key.namespace));
@@ -243,17 +252,16 @@ function setBudget(s: State, request: SetBudgetRequest) {
   const reserved = old?.reserved ?? (scope === "tag" ? 0 : reservedInQueues(s, isCovered));
   const reservedSince = old?.reservedSince ?? (scope === "tag" ? s.entities.lastSerial : 0);
   if (old !== undefined) removeBudget(s, old);
-  const limit = (usd: number | undefined): number => (usd === undefined ? -1 : nanosOf(usd));
   const budget = Object.assign(addBudget(s, key), {
     createdMs: s.logTimeMs,
-    dailyLimit: limit(dailyUsd),
-    perJobLimit: limit(perJobUsd),
+    dailyLimit,
+    perJobLimit,
     spent,
     spentDay: dayOf(s.logTimeMs),
     reserved,
     reservedSince,
     onExceed,
-    dueMs: dailyUsd === undefined ? 0 : nextMidnightMs(s.logTimeMs),
+    dueMs: dailyLimit < 0 ? 0 : nextMidnightMs(s.logTimeMs),
   });
   budgetChanged(s, key);
   return { budget: toMessage(BudgetSchema, readBudget(s, s.tenant, budget, s.logTimeMs)) };

@@ -218,7 +218,10 @@ function resultFields(s: State, row: number, change: DocumentEdit | undefined): 
   return fields;
 }
 
-/** Builds the request for a step. Its payload has the passed fields, unless the step's own payload has the same names. */
+/**
+ * Builds the request for a step. Its payload has the passed fields, unless the step's own payload has the same names.
+ * A payload that is not an object goes into the field `payload`.
+ */
 function stepRequest(
   r: EnqueueRequestReader,
   next: ChainStepReader,
@@ -228,7 +231,9 @@ function stepRequest(
   const { buf } = r;
   const inherited = new Map(Object.entries(passed));
   const own: string[] = [];
-  if (next.payloadJsonEnd > next.payloadJsonStart)
+  const given = textOf(buf, next.payloadJsonStart, next.payloadJsonEnd).trim();
+  if (given !== "" && given !== "null" && !given.startsWith("{")) own.push(`"payload":${given}`);
+  else if (given !== "")
     eachJsonField(buf, next.payloadJsonStart, next.payloadJsonEnd, (keyStart, keyEnd, valueStart, valueEnd) => {
       const key = textOf(buf, keyStart, keyEnd);
       own.push(`"${key}":${textOf(buf, valueStart, valueEnd)}`);

@@ -251,7 +251,7 @@ function setCallbackSecret(s: State, secret: string): void {
   outbox(s).version++;
 }
 
-/** Creates or changes a webhook. Its pending deliveries stay. */
+/** Creates or changes a webhook. Its pending deliveries stay, and so do the settings that the request omits. */
 function setWebhook(s: State, given: SetWebhookRequest) {
   const { id, url } = given;
   if (url === "") return refuse("REQUIRED", "url is required", { field: "url" });
@@ -266,14 +266,19 @@ function setWebhook(s: State, given: SetWebhookRequest) {
   const owner = webhookOwner(s, given, known);
   if (isRefusal(owner)) return owner;
   const old = known?.load();
+  // An empty secret is usually an unset variable.
+  if (given.secret === "" && old?.secret && !given.removeSecret) {
+    const message = `The field "secret" is empty, which would turn signing off. Leave it out to keep the secret, or set "remove_secret".`;
+    return refuse("INVALID_VALUE", message, { field: "secret" });
+  }
   const events = [...new Set(given.events.map((type) => lowerAscii(trimAscii(type))))].filter((type) => type !== "");
   const queues = given.queues.map((queue) => fullQueueName(s, s.tenant.namespace, queue));
   const value = encode(WebhookTextSchema, {
     url,
-    events: events.length === 0 ? ["*"] : events,
-    queues,
-    secret: given.secret ?? old?.secret,
-    retryLimit: given.retryLimit <= 0 ? 3 : Math.min(given.retryLimit, limits.webhookAttemptsMax),
+    events: events.length === 0 ? (old?.events ?? ["*"]) : events,
+    queues: queues.length === 0 && !given.allQueues ? old?.queues : queues,
+    secret: given.removeSecret ? "" : (given.secret ?? old?.secret),
+    retryLimit: given.retryLimit <= 0 ? (old?.retryLimit ?? 3) : Math.min(given.retryLimit, limits.webhookAttemptsMax),
     createdMs: old?.createdMs ?? BigInt(s.logTimeMs),
     lastError: old?.lastError,
   });

@@ -214,8 +214,8 @@ export type FieldRules = Message<"corvo.options.v1.FieldRules"> & {
   knownWords: string;
 
   /**
-   * With `json_text`: only an object or `null` has a meaning. Any other value is accepted and dropped, as in Corvo v0.3.
-   * REST reports it in the header `Corvo-Warning`.
+   * With `json_text`: the value should be an object or `null`. Any other value is accepted, as in Corvo v0.3, and
+   * wrapped in an object. REST reports it in the header `Corvo-Warning`.
    *
    * @generated from field: bool expects_object = 45;
    */
