@@ -90,7 +90,7 @@ it("keeps the jobs of paused queues and patterns from running", async () => {
   const [from, to] = ["from", "to"].map((name) => server.rest.with({ "x-corvo-namespace": name }));
   for (const queue of ["named", "mail.a", "free"]) await from.add(queue);
   await from.post("queues/named/pause", {});
-  await from.post("/corvo.v1.QueueService/PauseQueues", { pattern: "mail.*" });
+  await from.post("queues/-/patterns/mail.*/pause", {});
   const file = (await from.get("admin/backup?format=json")).json;
   const paused = async () =>
     (await to.get("queues")).json.flatMap((one: { name: string; paused: boolean }) => (one.paused ? one.name : []));
@@ -99,6 +99,6 @@ it("keeps the jobs of paused queues and patterns from running", async () => {
   expect((await to.post("admin/restore", file)).json.warnings.join()).toContain("is paused here too");
   await to.add("mail.b");
   expect(await paused()).toEqual(["mail.a", "mail.b", "named"]);
-  await to.post("/corvo.v1.QueueService/ResumeQueues", { pattern: "mail.*" });
+  await to.post("queues/-/patterns/mail.*/resume", {});
   expect(await paused()).toEqual(["named"]);
 });

@@ -1,63 +1,68 @@
-// Keeps the queue of fetches that wait for jobs, and divides new jobs among them.
+// Keeps track of the fetches that are waiting for jobs, and divides new jobs among them in the order of their arrival.
 
 import type { QueueSelection } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
 
-/** What a fetch waits for: queues by their full names, or all queues of a queue set. */
+/** The queues that a fetch waits for, either as a list of full names or as the selection of a queue set. */
 export type FetchQueues = readonly string[] | QueueSelection;
 
-/** One waiting fetch. `wake` is called at most once: for a job, at the deadline, or never after `cancel`. */
+/**
+ * A handle to a waiting fetch. The fetch is woken at most once, by a job or by its deadline, and never after `cancel`.
+ */
 export interface WaitingFetch {
   /** Stops waiting. Returns true if the fetch was still waiting. */
   cancel(): boolean;
 }
 
 /**
- * `share`, if given, is the most jobs that the fetch should take, so that other fetches get some too. `place` is given if
- * the fetch is woken early, for jobs that are not stored yet. If it gets none, it can return to that place in line.
+ * Wakes a waiting fetch. `share`, if given, is the most jobs that the fetch should take, so that other fetches get some
+ * too. `place` is given if the fetch is woken early, for jobs that are not committed yet. A fetch that then gets no job
+ * can pass `place` to `FetchWaiters.sleep` to keep its position.
  */
 export type Wake = (byDeadline: boolean, share?: number, place?: number) => void;
 
 interface Entry {
-  /** Entries with a lower number are woken first. */
+  /** The fetch's position in the order of arrival. Fetches with a lower number are woken first. */
   place: number;
   lines: WaitQueue[];
-  slots: number;
+  /** The number of jobs that the fetch's worker can start immediately. */
+  freeSlots: number;
   wake: Wake;
   beforeWake: (() => void) | undefined;
   cancelTimer: () => void;
   done: boolean;
 }
 
-/**
- * The fetches that wait for one queue or one selection, oldest first. `live` counts the entries that are not done. Done entries are
- * removed before they become the majority.
- */
+/** The fetches that wait for one queue or one queue selection, oldest first. */
 interface WaitQueue {
   queue: string | QueueSelection;
+  /** Entries that are done stay in this list until they outnumber the others, so that cancelling a fetch is cheap. */
   entries: Entry[];
+  /** The number of entries that are not done. It is never 0, because an empty wait queue is deleted. */
   live: number;
-  /** The sum of the live entries' slots. */
-  slots: number;
+  /** The total number of jobs that the workers of the waiting fetches can start immediately. */
+  freeSlots: number;
 }
 
-/** Divides jobs evenly among fetches. What a small fetch cannot take goes to the larger ones, so no job is left over. */
+/** Divides jobs evenly among fetches, and gives those that a small fetch cannot take to the larger ones. */
 function sharesOf(entries: readonly Entry[], jobs: number): Map<Entry, number> | undefined {
   const shares = new Map<Entry, number>();
   let left = jobs;
-  for (const entry of entries.toSorted((a, b) => a.slots - b.slots)) {
+  for (const entry of entries.toSorted((a, b) => a.freeSlots - b.freeSlots)) {
     const share = Math.ceil(left / (entries.length - shares.size));
-    shares.set(entry, Math.min(share, entry.slots));
-    left -= Math.min(share, entry.slots);
+    shares.set(entry, Math.min(share, entry.freeSlots));
+    left -= Math.min(share, entry.freeSlots);
   }
-  // If there are more jobs than slots, every fetch takes what it asks for, which may include jobs fetched ahead.
+  // With more jobs than the workers can start, there are no shares. Each fetch takes all it asked for, including
+  // prefetch.
   return left > 0 ? undefined : shares;
 }
 
 /**
- * Long polls that wait for jobs, by queue, first come, first served. They are woken by events, without polling. Every
- * operation costs O(queues of the fetch), amortised, except that a return to an earlier place is linear in the line.
- * A selection has one line for all its queues, so finding a queue's fetches also asks each selection that has a line.
+ * Holds the long polls that wait for jobs, and wakes them first come, first served. The amortized cost of an operation
+ * is proportional to the number of queues in the fetch, except that returning to an earlier position is linear in the
+ * number of waiting fetches. A queue selection has a single wait queue for all its queues, so finding the fetches for a
+ * queue also checks every selection that has waiting fetches.
  */
 export class FetchWaiters {
   private readonly lines = new Map<string | QueueSelection, WaitQueue>();
@@ -74,18 +79,19 @@ export class FetchWaiters {
   }
 
   /**
-   * Makes a fetch wait. `beforeWake` may cancel it, in which case the next fetch is woken instead. `slots` is the
-   * number of jobs that its worker can start. Without a `place`, it joins the end of the line.
+   * Registers a fetch that waits for up to `waitMs`. `beforeWake` may cancel the fetch, in which case the next one is
+   * woken instead. `freeSlots` is the number of jobs that its worker can start. Without `place`, the fetch is the
+   * last in line.
    */
   sleep(
     queues: FetchQueues,
     waitMs: number,
     wake: Wake,
     beforeWake?: () => void,
-    slots = 1,
+    freeSlots = 1,
     place = ++this.lastPlace,
   ): WaitingFetch {
-    const entry: Entry = { place, lines: [], slots, wake, beforeWake, cancelTimer: () => {}, done: false };
+    const entry: Entry = { place, lines: [], freeSlots, wake, beforeWake, cancelTimer: () => {}, done: false };
     entry.cancelTimer = this.clock.after(waitMs, () => {
       if (this.stillWaits(entry)) this.finish(entry, true);
     });
@@ -93,10 +99,10 @@ export class FetchWaiters {
     if ("choose" in queues) this.selections.add(queues);
     for (const queue of "choose" in queues ? [queues] : new Set(queues)) {
       let line = this.lines.get(queue);
-      if (!line) this.lines.set(queue, (line = { queue, entries: [], live: 0, slots: 0 }));
+      if (!line) this.lines.set(queue, (line = { queue, entries: [], live: 0, freeSlots: 0 }));
       line.entries.splice(line.entries.findLastIndex((other) => other.place < place) + 1, 0, entry);
       line.live++;
-      line.slots += slots;
+      line.freeSlots += freeSlots;
       entry.lines.push(line);
     }
     this.onChange?.();
@@ -111,8 +117,8 @@ export class FetchWaiters {
   }
 
   /** Returns how many jobs the fetches that wait for this queue could start. */
-  slotsFor(queue: string): number {
-    return this.linesFor(queue).reduce((sum, { slots }) => sum + slots, 0);
+  freeSlotsFor(queue: string): number {
+    return this.linesFor(queue).reduce((sum, { freeSlots }) => sum + freeSlots, 0);
   }
 
   private linesFor(queue: string): WaitQueue[] {
@@ -167,7 +173,7 @@ export class FetchWaiters {
     entry.cancelTimer();
     for (const line of entry.lines) {
       line.live--;
-      line.slots -= entry.slots;
+      line.freeSlots -= entry.freeSlots;
       if (line.live === 0 && typeof line.queue !== "string") this.selections.delete(line.queue);
       if (line.live === 0) this.lines.delete(line.queue);
       else if (line.live * 2 < line.entries.length) line.entries = line.entries.filter((e) => !e.done);

@@ -1,26 +1,28 @@
-// Makes sure that every proposed command gets a truthful reply, even if the leader changes.
+// Tracks the entries that this node has proposed, so that their callers get a correct reply even if the leader changes.
 
 import type { Clock } from "@corvo/protocol";
 import { type Batch, notLeader, outcomeUnknown } from "./commands.js";
 
-/** A proposed entry. */
-export interface Flight {
+/** A log entry that this node has proposed, together with the replies for its commands. */
+export interface ProposedEntry {
   index: number;
   term: number;
   batch: Batch;
-  /** When its first command arrived, in monotonic milliseconds. */
+  /** The monotonic time at which the entry's first command arrived. */
   sinceMs: number;
 }
 
-/** How long callers wait for the fate of their entry. Finding the next leader can take three elections. */
+/**
+ * How long callers wait after a change of leader to learn if their entry was committed. It allows for three elections.
+ */
 const undecidedMsMax = 10_000;
 
 /**
- * The proposed entries that are not applied yet, oldest first. When this node loses leadership, the next leader may
- * still commit them, so their callers wait until the log has decided.
+ * Holds the proposed entries that have not been applied yet, oldest first. If this node loses leadership, the next
+ * leader may still commit them, so their callers keep waiting until the log shows the outcome.
  */
 export class InFlight {
-  private flights: Flight[] = [];
+  private entries: ProposedEntry[] = [];
   private cancelEnd = (): void => {};
   /** The number of commands in all these entries. */
   commands = 0;
@@ -28,29 +30,29 @@ export class InFlight {
   constructor(private readonly clock: Clock) {}
 
   get length(): number {
-    return this.flights.length;
+    return this.entries.length;
   }
 
-  push(flight: Flight): void {
-    this.flights.push(flight);
-    this.commands += flight.batch.commands;
+  push(entry: ProposedEntry): void {
+    this.entries.push(entry);
+    this.commands += entry.batch.commands;
   }
 
   /**
-   * Call this before an entry is applied. It returns the entry's flight if this node proposed it. An entry of a later
-   * term proves that those of earlier terms are not in the log, so their commands were not executed and can go to the
-   * next leader.
+   * Removes and returns the proposed entry with this index and term, if this node proposed it. Call it before each
+   * entry is applied. An entry of a later term proves that the remaining entries of earlier terms will never be
+   * committed, so their commands are rejected with NOT_LEADER and can safely be retried.
    */
-  decide(index: number, term: number): Flight | undefined {
-    while (this.flights.length > 0 && this.flights[0].term < term) this.take().batch.rejectAll(notLeader());
-    const first = this.flights[0];
+  decide(index: number, term: number): ProposedEntry | undefined {
+    while (this.entries.length > 0 && this.entries[0].term < term) this.take().batch.rejectAll(notLeader());
+    const first = this.entries[0];
     return first !== undefined && first.index === index && first.term === term ? this.take() : undefined;
   }
 
   /** Starts the timer after which callers whose entries are still undecided get OUTCOME_UNKNOWN. */
   leadershipEnded(): void {
     this.cancelEnd();
-    const last = this.flights.at(-1);
+    const last = this.entries.at(-1);
     if (last === undefined) return;
     const cancel = this.clock.after(undecidedMsMax, () => this.giveUp(last.term));
     this.cancelEnd = () => {
@@ -61,13 +63,13 @@ export class InFlight {
 
   /** Fails the entries up to this term with OUTCOME_UNKNOWN. */
   giveUp(term = Number.POSITIVE_INFINITY): void {
-    while (this.flights.length > 0 && this.flights[0].term <= term) this.take().batch.rejectAll(outcomeUnknown());
+    while (this.entries.length > 0 && this.entries[0].term <= term) this.take().batch.rejectAll(outcomeUnknown());
   }
 
-  private take(): Flight {
-    const flight = this.flights.shift() as Flight;
-    this.commands -= flight.batch.commands;
-    if (this.flights.length === 0) this.cancelEnd();
-    return flight;
+  private take(): ProposedEntry {
+    const entry = this.entries.shift() as ProposedEntry;
+    this.commands -= entry.batch.commands;
+    if (this.entries.length === 0) this.cancelEnd();
+    return entry;
   }
 }

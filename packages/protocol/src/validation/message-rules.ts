@@ -3,6 +3,7 @@
 // are listed here.
 
 import { type DescMessage, fromBinary, type Message, type MessageShape, toBinary } from "@bufbuild/protobuf";
+import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { SetApprovalPolicyRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
 import { CreateBatchRequestSchema } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
@@ -121,11 +122,13 @@ const messageRules = new Map([
     );
   }),
 
-  rule(SetWebhookRequestSchema, ({ url, enabled, secret, removeSecret, queues, allQueues }, { checkHost }) => {
+  rule(SetWebhookRequestSchema, ({ url, enabled, events, secret, removeSecret, queues, allQueues }, { checkHost }) => {
     if (removeSecret && secret) return conflict("remove_secret", "secret");
     if (allQueues && queues.length > 0) return conflict("all_queues", "queues");
     // A webhook whose host is no longer allowed can still be disabled.
-    return urlViolation(url, "url", "INVALID_WEBHOOK", enabled === false ? undefined : checkHost);
+    return (
+      urlViolation(url, "url", "INVALID_WEBHOOK", enabled === false ? undefined : checkHost) ?? unknownEventType(events)
+    );
   }),
 
   rule(SetRetentionRequestSchema, ({ completedMs, deadMs, cancelledMs, maxBytes }) =>
@@ -176,4 +179,11 @@ function scheduleViolation(schedule: PutScheduleRequest, options: ValidationOpti
   if (job.delayMs > 0) return notAllowed("delay_ms");
   if (job.dependsOn.length > 0) return notAllowed("depends_on", "UNSUPPORTED");
   return job.requestId !== "" ? notAllowed("request_id") : undefined;
+}
+
+/** A webhook with a misspelled event type would silently miss those events. */
+function unknownEventType(events: readonly string[]): Violation | undefined {
+  const known: readonly string[] = ["*", ...eventTypes];
+  const at = events.findIndex((type) => !known.includes(type.trim().toLowerCase()));
+  return at < 0 ? undefined : invalid(`events[${at}]`, quoted(events[at]), `Use one of: ${known.join(", ")}.`);
 }
