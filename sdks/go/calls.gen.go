@@ -1012,13 +1012,14 @@ type KeyOptions struct {
 	// ExpiresAt is when the key expires. By default the key never expires.
 	ExpiresAt time.Time
 
-	// Disabled makes the server reject requests that use the key.
-	Disabled bool
+	// Enabled is whether the key can be used. If you omit this field, a new key is enabled, and an existing key
+	// stays as it is.
+	Enabled *bool
 }
 
 // CreateKey creates an API key, or updates the existing key that you pass in `Key`. Save the key from the
-// response, because you cannot retrieve it later. An update keeps the key's queue scope and expiry unless you
-// give new ones.
+// response, because you cannot retrieve it later. An update keeps the settings that you omit, so a disabled key
+// stays disabled.
 //
 // name: A human-readable name for the key. The audit log records the key's actions under this name.
 func (g *Access) CreateKey(ctx context.Context, name string, o KeyOptions, options ...CallOption) (NewKey, error) {
@@ -1029,7 +1030,7 @@ func (g *Access) CreateKey(ctx context.Context, name string, o KeyOptions, optio
 	request.Role = o.Role
 	request.QueueScope = notEmptyText(check, "queue_scope", o.QueueScope)
 	request.ExpiresAt = timeText(o.ExpiresAt)
-	request.Enabled = Ptr(!o.Disabled)
+	request.Enabled = o.Enabled
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.auth.SetApiKey, request, options...)
 	return decodeNewKey(response), err
 }
@@ -1229,9 +1230,14 @@ type NamespaceOptions struct {
 	// the fewest namespaces. A namespace can never change shards, so the request fails if the name was already
 	// placed in a different shard, for example by an earlier API key or job.
 	Shard *int
+
+	// Restore brings back a deleted namespace of this name, with the API keys, jobs and secrets that it still has.
+	// Never use this for a different tenant.
+	Restore bool
 }
 
-// CreateNamespace creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken.
+// CreateNamespace creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a
+// deleted namespace of that name still has API keys or data.
 //
 // name: The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do not start or
 // end with a dash.
@@ -1239,12 +1245,14 @@ func (g *Access) CreateNamespace(ctx context.Context, name string, o NamespaceOp
 	check, request := new(argumentCheck), new(corvov1.CreateNamespaceRequest)
 	request.Name = name
 	request.Shard = mapPointer(o.Shard, func(item int) int32 { return check.int32("shard", item) })
+	request.Restore = o.Restore
 	_, err := checkedCall(ctx, g.c, check, g.c.rpc.namespace.CreateNamespace, request, options...)
 	return err
 }
 
-// DeleteNamespace deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted. You
-// cannot delete the `default` namespace.
+// DeleteNamespace deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so
+// Corvo does not give its name to a new namespace while any of them remain. You cannot delete the `default`
+// namespace.
 //
 // name: The name of the namespace.
 func (g *Access) DeleteNamespace(ctx context.Context, name string, options ...CallOption) error {
@@ -1277,6 +1285,9 @@ type RateLimitOptions struct {
 
 	// WriteBurst is the number of write requests allowed in a burst, before the per-second limit applies.
 	WriteBurst float64
+
+	// KeepOthers keeps the namespace's current value for each limit that you omit, instead of resetting it.
+	KeepOthers bool
 }
 
 // SetRateLimits sets the rate limits that apply to each API key in a namespace.
@@ -1289,6 +1300,7 @@ func (g *Access) SetRateLimits(ctx context.Context, namespace string, o RateLimi
 	request.ReadBurst = nonZero(o.ReadBurst)
 	request.WriteRps = nonZero(o.WriteRPS)
 	request.WriteBurst = nonZero(o.WriteBurst)
+	request.KeepOthers = o.KeepOthers
 	_, err := checkedCall(ctx, g.c, check, g.c.rpc.namespace.SetNamespaceRateLimit, request, options...)
 	return err
 }
@@ -1962,38 +1974,44 @@ type WebhookOptions struct {
 	// ID is the ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID.
 	ID string
 
-	// Events is the event types to send, such as `completed` or `dead`. The default is `*`, which means all types.
-	// An unknown type is rejected. The list can have at most 64 items.
+	// Events is the event types to send, such as `completed` or `dead`. The default for a new webhook is `*`, which
+	// means all types. An unknown type is rejected. The list can have at most 64 items.
 	Events []string
 
-	// Secret is a secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send an empty
-	// string to remove the secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the
-	// `webhook-signature` header, as Standard Webhooks specifies. The `X-Corvo-Signature` header always uses the
-	// whole secret. The maximum length is 256 characters.
+	// Secret is a secret that Corvo uses to sign deliveries. Omit it to keep the current secret. An empty string is
+	// rejected if the webhook has a secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64
+	// for the `webhook-signature` header, as Standard Webhooks specifies. The `X-Corvo-Signature` header always
+	// uses the whole secret. The maximum length is 256 characters.
 	Secret *string
 
-	// Disabled stops sending events to the webhook. If you update a disabled webhook without setting this field,
-	// the webhook is enabled again.
-	Disabled bool
+	// Enabled is whether the webhook receives events. If you omit this field, a new webhook is enabled, and an
+	// existing webhook stays as it is.
+	Enabled *bool
 
 	// RetryLimit is the maximum number of delivery attempts per event, at most 100. The default is 20, which takes
-	// about 8 minutes.
+	// about 8 minutes. The default applies to an update too.
 	RetryLimit int
 
-	// Queues sends only the events from these queues. By default the webhook receives events from all queues. The
+	// Queues sends only the events from these queues. By default a new webhook receives events from all queues. The
 	// list can have at most 100 items.
 	Queues []string
 
 	// GenerateSecret makes the server generate a signing secret and return it in the response.
 	GenerateSecret bool
 
+	// RemoveSecret removes the webhook's secret, so that its deliveries are no longer signed.
+	RemoveSecret bool
+
+	// AllQueues makes a webhook that was limited to some queues receive the events of all queues.
+	AllQueues bool
+
 	// AllNamespaces makes a new webhook receive the events of all namespaces. Only an admin of the `default`
 	// namespace can do this. An update never changes which namespaces a webhook covers.
 	AllNamespaces bool
 }
 
-// Set creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
-// default, except for the secret. A new webhook receives only events that happen after it was created.
+// Set creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit. A
+// new webhook receives only events that happen after it was created.
 //
 // url: The HTTP or HTTPS URL that receives the events. Write international host names in Punycode. Loopback and
 // private network addresses are rejected, unless the server was started with `--webhook-allow-private`. The
@@ -2004,10 +2022,12 @@ func (g *Webhooks) Set(ctx context.Context, url string, o WebhookOptions, option
 	request.Id = o.ID
 	request.Events = checkedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*")
 	request.Secret = o.Secret
-	request.Enabled = Ptr(!o.Disabled)
+	request.Enabled = o.Enabled
 	request.RetryLimit = check.int32("retry_limit", orDefault(o.RetryLimit, 20))
-	request.Queues = o.Queues
+	request.Queues = notEmptyList(check, "queues", o.Queues)
 	request.GenerateSecret = o.GenerateSecret
+	request.RemoveSecret = o.RemoveSecret
+	request.AllQueues = o.AllQueues
 	request.AllNamespaces = o.AllNamespaces
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.webhook.SetWebhook, request, options...)
 	return decodeSavedWebhook(response), err

@@ -2879,7 +2879,10 @@ export interface KeyOptions extends ChangeOptions {
   queueScope?: string;
   /** When the key expires. By default the key never expires. */
   expiresAt?: Date;
-  /** Whether the key can be used. The default is true. */
+  /**
+   * Whether the key can be used. If you omit this field, a new key is enabled, and an existing key stays as it
+   * is.
+   */
   enabled?: boolean;
 }
 
@@ -2939,6 +2942,11 @@ export interface NamespaceOptions extends ChangeOptions {
    * in a different shard, for example by an earlier API key or job.
    */
   shard?: number;
+  /**
+   * Brings back a deleted namespace of this name, with the API keys, jobs and secrets that it still has. Never
+   * use this for a different tenant.
+   */
+  restore?: boolean;
 }
 
 /** The options of `client.access.setRateLimits`. */
@@ -2951,6 +2959,8 @@ export interface RateLimitOptions extends ChangeOptions {
   writeRps?: number;
   /** The number of write requests allowed in a burst, before the per-second limit applies. */
   writeBurst?: number;
+  /** Keeps the namespace's current value for each limit that you omit, instead of resetting it. */
+  keepOthers?: boolean;
 }
 
 /** The options of `client.search.countBy`. */
@@ -3170,13 +3180,13 @@ export interface WebhookOptions extends ChangeOptions {
   /** The ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID. */
   id?: string;
   /**
-   * The event types to send, such as `completed` or `dead`. The default is `*`, which means all types. An
-   * unknown type is rejected. The list can have at most 64 items.
+   * The event types to send, such as `completed` or `dead`. The default for a new webhook is `*`, which means
+   * all types. An unknown type is rejected. The list can have at most 64 items.
    */
   events?: readonly string[];
   /**
-   * A secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send an empty string to
-   * remove the secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the
+   * A secret that Corvo uses to sign deliveries. Omit it to keep the current secret. An empty string is rejected
+   * if the webhook has a secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the
    * `webhook-signature` header, as Standard Webhooks specifies. The `X-Corvo-Signature` header always uses the
    * whole secret. The maximum length is 256 characters.
    */
@@ -3188,16 +3198,20 @@ export interface WebhookOptions extends ChangeOptions {
   enabled?: boolean;
   /**
    * The maximum number of delivery attempts per event, at most 100. The default is 20, which takes about 8
-   * minutes.
+   * minutes. The default applies to an update too.
    */
   retryLimit?: number;
   /**
-   * Sends only the events from these queues. By default the webhook receives events from all queues. The list
+   * Sends only the events from these queues. By default a new webhook receives events from all queues. The list
    * can have at most 100 items.
    */
   queues?: readonly string[];
   /** Makes the server generate a signing secret and return it in the response. */
   generateSecret?: boolean;
+  /** Removes the webhook's secret, so that its deliveries are no longer signed. */
+  removeSecret?: boolean;
+  /** Makes a webhook that was limited to some queues receive the events of all queues. */
+  allQueues?: boolean;
   /**
    * Makes a new webhook receive the events of all namespaces. Only an admin of the `default` namespace can do
    * this. An update never changes which namespaces a webhook covers.

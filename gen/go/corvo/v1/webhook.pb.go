@@ -320,22 +320,26 @@ type SetWebhookRequest struct {
 	// The HTTP or HTTPS URL that receives the events. Write international host names in Punycode. Loopback and private
 	// network addresses are rejected, unless the server was started with `--webhook-allow-private`.
 	Url string `protobuf:"bytes,2,opt,name=url,proto3" json:"url,omitempty"`
-	// The event types to send, such as `completed` or `dead`. The names are not case-sensitive. The default is `*`, which
-	// means all types. An unknown type is rejected.
+	// The event types to send, such as `completed` or `dead`. The names are not case-sensitive. The default for a new
+	// webhook is `*`, which means all types. An unknown type is rejected.
 	Events []string `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
-	// A secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send an empty string to remove
-	// the secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the `webhook-signature`
+	// A secret that Corvo uses to sign deliveries. Omit it to keep the current secret. An empty string is rejected if the
+	// webhook has a secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the `webhook-signature`
 	// header, as Standard Webhooks specifies. The `X-Corvo-Signature` header always uses the whole secret.
 	Secret *string `protobuf:"bytes,4,opt,name=secret,proto3,oneof" json:"secret,omitempty"`
 	// Whether the webhook receives events. If you omit this field, a new webhook is enabled, and an existing webhook
 	// stays as it is.
 	Enabled *bool `protobuf:"varint,5,opt,name=enabled,proto3,oneof" json:"enabled,omitempty"`
-	// The maximum number of delivery attempts per event. The default is 3.
+	// The maximum number of delivery attempts per event. The default for a new webhook is 3.
 	RetryLimit int32 `protobuf:"varint,6,opt,name=retry_limit,json=retryLimit,proto3" json:"retry_limit,omitempty"`
-	// Sends only the events from these queues. By default the webhook receives events from all queues.
+	// Sends only the events from these queues. By default a new webhook receives events from all queues.
 	Queues []string `protobuf:"bytes,7,rep,name=queues,proto3" json:"queues,omitempty"`
 	// Makes the server generate a signing secret and return it in the response.
 	GenerateSecret bool `protobuf:"varint,8,opt,name=generate_secret,json=generateSecret,proto3" json:"generate_secret,omitempty"`
+	// Removes the webhook's secret, so that its deliveries are no longer signed.
+	RemoveSecret bool `protobuf:"varint,9,opt,name=remove_secret,json=removeSecret,proto3" json:"remove_secret,omitempty"`
+	// Makes a webhook that was limited to some queues receive the events of all queues.
+	AllQueues bool `protobuf:"varint,10,opt,name=all_queues,json=allQueues,proto3" json:"all_queues,omitempty"`
 	// Makes a new webhook receive the events of all namespaces. Only an admin of the `default` namespace can do this. An
 	// update never changes which namespaces a webhook covers.
 	AllNamespaces bool `protobuf:"varint,113,opt,name=all_namespaces,json=allNamespaces,proto3" json:"all_namespaces,omitempty"`
@@ -431,6 +435,20 @@ func (x *SetWebhookRequest) GetQueues() []string {
 func (x *SetWebhookRequest) GetGenerateSecret() bool {
 	if x != nil {
 		return x.GenerateSecret
+	}
+	return false
+}
+
+func (x *SetWebhookRequest) GetRemoveSecret() bool {
+	if x != nil {
+		return x.RemoveSecret
+	}
+	return false
+}
+
+func (x *SetWebhookRequest) GetAllQueues() bool {
+	if x != nil {
+		return x.AllQueues
 	}
 	return false
 }
@@ -1412,7 +1430,7 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
 	"\x14ListWebhooksResponse\x125\n" +
 	"\bwebhooks\x18\x01 \x03(\v2\x11.corvo.v1.WebhookB\x06\x8a\xb5\x18\x02\x18\x01R\bwebhooks\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xcc\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x93\x04\n" +
 	"\x11SetWebhookRequest\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\x02id\x12\x1e\n" +
 	"\x03url\x18\x02 \x01(\tB\f\x8a\xb5\x18\bX\x01`\x80\x10\x98\x01\x04R\x03url\x12%\n" +
@@ -1420,10 +1438,13 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\x06secret\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x02H\x00R\x06secret\x88\x01\x01\x12\x1d\n" +
 	"\aenabled\x18\x05 \x01(\bH\x01R\aenabled\x88\x01\x01\x12.\n" +
 	"\vretry_limit\x18\x06 \x01(\x05B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00\x00Y@R\n" +
-	"retryLimit\x12&\n" +
-	"\x06queues\x18\a \x03(\tB\x0e\x8a\xb5\x18\n" +
-	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12'\n" +
-	"\x0fgenerate_secret\x18\b \x01(\bR\x0egenerateSecret\x12%\n" +
+	"retryLimit\x12)\n" +
+	"\x06queues\x18\a \x03(\tB\x11\x8a\xb5\x18\rhd\xa2\x01\x05X\x01`\xff\x01\xe8\x01\x01R\x06queues\x12'\n" +
+	"\x0fgenerate_secret\x18\b \x01(\bR\x0egenerateSecret\x12#\n" +
+	"\rremove_secret\x18\t \x01(\bR\fremoveSecret\x12\x1d\n" +
+	"\n" +
+	"all_queues\x18\n" +
+	" \x01(\bR\tallQueues\x12%\n" +
 	"\x0eall_namespaces\x18q \x01(\bR\rallNamespaces\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +

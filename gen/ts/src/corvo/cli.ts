@@ -302,7 +302,7 @@ export const methods = {
     {"name":"role","kind":"text","help":["The key's main role: readonly (the default), worker, app, operator, admin, or the name of a custom role.","An unknown role grants no permissions until you create it.","The server's first enabled key must be an admin key for all queues in the default namespace, so that you can create more keys with it."]},
     {"name":"queue_scope","kind":"text","help":["Limits the key to certain queues.","Use comma-separated patterns in which * matches any text, for example emails.*,reports.","By default the key may access all queues."]},
     {"name":"expires_at","kind":"time","help":["When the key expires, as an RFC 3339 timestamp.","By default the key never expires."]},
-    {"name":"enabled","kind":"bool","optional":true,"help":["Whether the key can be used.","The default is true."]},
+    {"name":"enabled","kind":"bool","optional":true,"help":["Whether the key can be used.","If you omit this flag, a new key is enabled, and an existing key stays as it is."]},
   ]},
   deleteApiKey: {"routes":[{"verb":"DELETE","path":"/api/v1/auth/keys","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"key_hash","kind":"text","required":true,"help":["The hash of the key to revoke, or the secret key itself."]},
@@ -512,9 +512,11 @@ export const methods = {
   setBudget: {"routes":[{"verb":"POST","path":"/api/v1/budgets","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"scope","kind":"text","required":true,"words":["queue","tag","global"],"help":["Which jobs the budget covers: the jobs in one queue, the jobs with one tag, or all jobs (global)."]},
     {"name":"target","kind":"text","help":["The queue name for the queue scope, or the tag as key:value for the tag scope.","You can omit it for the global scope."]},
-    {"name":"daily_usd","kind":"number","optional":true,"min":0,"max":1000000,"help":["The limit in US dollars per UTC day.","You must set this flag, {per_job_usd} or both."]},
-    {"name":"per_job_usd","kind":"number","optional":true,"min":0,"max":1000000,"help":["The limit in US dollars per job.","You must set this flag, {daily_usd} or both."]},
+    {"name":"daily_usd","kind":"number","optional":true,"min":0,"max":1000000,"help":["The limit in US dollars per UTC day.","A budget needs this limit, {per_job_usd} or both."]},
+    {"name":"per_job_usd","kind":"number","optional":true,"min":0,"max":1000000,"help":["The limit in US dollars per job.","A budget needs this limit, {daily_usd} or both."]},
     {"name":"on_exceed","kind":"text","words":["hold","reject","alert_only"],"help":["What happens when the budget is exceeded: hold (the default) holds jobs, reject rejects requests, and alert_only only emits an event."]},
+    {"name":"remove_daily_usd","kind":"bool","help":["Removes the budget's daily limit."]},
+    {"name":"remove_per_job_usd","kind":"bool","help":["Removes the budget's limit per job."]},
     {"name":"namespace","kind":"text","help":["The namespace that the budget belongs to.","The default is the request's namespace.","If an admin of default omits it and names a queue such as acme::mail, the budget belongs to the server, so that namespace cannot change it."]},
     {"name":"all_namespaces","kind":"bool","help":["Selects the global or tag budget that all namespaces share.","Only an admin of the default namespace can do this, and only on a server with one shard."]},
   ]},
@@ -640,6 +642,7 @@ export const methods = {
   createNamespace: {"routes":[{"verb":"POST","path":"/api/v1/namespaces","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the new namespace.","Use 1 to 63 lower-case letters, digits and dashes, and do not start or end with a dash."]},
     {"name":"shard","kind":"integer","optional":true,"help":["The number of the shard that will store the namespace, starting at 0.","The default is the shard with the fewest namespaces.","A namespace can never change shards, so the request fails if the name was already placed in a different shard, for example by an earlier API key or job."]},
+    {"name":"restore","kind":"bool","help":["Brings back a deleted namespace of this name, with the API keys, jobs and secrets that it still has.","Never use this for a different tenant."]},
   ]},
   deleteNamespace: {"routes":[{"verb":"DELETE","path":"/api/v1/namespaces/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","help":["The name of the namespace."]},
@@ -653,6 +656,7 @@ export const methods = {
     {"name":"read_burst","kind":"number","optional":true,"min":1,"help":["The number of read requests allowed in a burst, before the per-second limit applies."]},
     {"name":"write_rps","kind":"number","optional":true,"help":["The sustained number of write requests allowed per second."]},
     {"name":"write_burst","kind":"number","optional":true,"min":1,"help":["The number of write requests allowed in a burst, before the per-second limit applies."]},
+    {"name":"keep_others","kind":"bool","help":["Keeps the namespace's current value for each limit that you omit, instead of resetting it."]},
   ]},
   appendOutput: {"routes":[{"verb":"POST","path":"/api/v1/output","hasBody":true}],"hasDryRun":true,"rowsField":"results","fields":[
     {"name":"chunks","kind":"object","repeated":true,"required":true,"help":["One chunk for each job.","Together they can have up to 10,000 entries."]},
@@ -777,12 +781,14 @@ export const methods = {
   setWebhook: {"routes":[{"verb":"POST","path":"/api/v1/webhooks","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"id","kind":"text","help":["The ID of the webhook to update.","If you omit it, Corvo creates a webhook with a generated ID."]},
     {"name":"url","kind":"text","required":true,"help":["The HTTP or HTTPS URL that receives the events.","Write international host names in Punycode.","Loopback and private network addresses are rejected, unless the server was started with --webhook-allow-private."]},
-    {"name":"events","kind":"text","repeated":true,"help":["The event types to send, such as completed or dead.","The names are not case-sensitive.","The default is *, which means all types.","An unknown type is rejected."]},
-    {"name":"secret","kind":"text","optional":true,"help":["A secret that Corvo uses to sign deliveries.","Omit it to keep the current secret, or pass an empty string to remove the secret."]},
+    {"name":"events","kind":"text","repeated":true,"help":["The event types to send, such as completed or dead.","The names are not case-sensitive.","The default for a new webhook is *, which means all types.","An unknown type is rejected."]},
+    {"name":"secret","kind":"text","optional":true,"help":["A secret that Corvo uses to sign deliveries.","Omit it to keep the current secret.","An empty string is rejected if the webhook has a secret."]},
     {"name":"enabled","kind":"bool","optional":true,"help":["Whether the webhook receives events.","If you omit this flag, a new webhook is enabled, and an existing webhook stays as it is."]},
-    {"name":"retry_limit","kind":"integer","max":100,"help":["The maximum number of delivery attempts per event.","The default is 3."]},
-    {"name":"queues","kind":"text","repeated":true,"help":["Sends only the events from these queues.","By default the webhook receives events from all queues."]},
+    {"name":"retry_limit","kind":"integer","max":100,"help":["The maximum number of delivery attempts per event.","The default for a new webhook is 3."]},
+    {"name":"queues","kind":"text","repeated":true,"help":["Sends only the events from these queues.","By default a new webhook receives events from all queues."]},
     {"name":"generate_secret","kind":"bool","help":["Makes the server generate a signing secret and return it in the response."]},
+    {"name":"remove_secret","kind":"bool","help":["Removes the webhook's secret, so that its deliveries are no longer signed."]},
+    {"name":"all_queues","kind":"bool","help":["Makes a webhook that was limited to some queues receive the events of all queues."]},
     {"name":"all_namespaces","kind":"bool","help":["Makes a new webhook receive the events of all namespaces.","Only an admin of the default namespace can do this.","An update never changes which namespaces a webhook covers."]},
   ]},
   deleteWebhook: {"routes":[{"verb":"DELETE","path":"/api/v1/webhooks/{id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
@@ -832,7 +838,7 @@ export const declaredCommands = [
   {"method":"deleteLimit","command":"limit delete <name>","example":["tenant"],"summary":"delete a limit and the settings of its keys","note":["A limit cannot be deleted while unfinished jobs use it. List those jobs with corvo list --limit-name <name>."],"success":["Limit {name} deleted"],"resource":"limits","groupSummary":"manage limits, such as two jobs at a time per customer or ten calls per second per account"},
   {"method":"setErrorGroup","command":"error note <group=id> <text=note>","example":["v1:0123456789abcdef 'see INC-4412'"],"summary":"attach a note to an error group; an empty note deletes it","omit":"state","success":["Note saved for group {id}"],"resource":"errors","groupSummary":"provide statistics on queue activity, and groups similar errors"},
   {"method":"createNamespace","command":"namespace create <name>","example":["globex","globex --shard 0"],"summary":"create a namespace","note":["A namespace stays in its shard permanently, even if you delete and recreate it. Corvo assigns a shard automatically when a namespace gets its first key or job. To choose the shard yourself, create the namespace before you use it."],"success":["Namespace {name} created in shard {shard}","Namespace {name} created"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},
-  {"method":"deleteNamespace","command":"namespace delete <name>","example":["acme"],"summary":"remove a namespace from the list, without deleting its jobs or API keys","note":["Its API keys, queues and jobs are not deleted. You cannot delete the default namespace."],"success":["Namespace {name} deleted"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},
+  {"method":"deleteNamespace","command":"namespace delete <name>","example":["acme"],"summary":"remove a namespace from the list, without deleting its jobs or API keys","note":["Its API keys, queues and jobs are not deleted, so Corvo does not give its name to a new namespace while any of them remain. You cannot delete the default namespace."],"success":["Namespace {name} deleted"],"resource":"namespaces","groupSummary":"manage namespaces and their rate limits"},
   {"method":"deleteScheduleSet","command":"schedule delete-set <set=name>","example":["reports"],"summary":"delete a named set of schedules, but keep the jobs they enqueued","note":["Stop any workers that declare the set first. Otherwise they will recreate it."],"success":["Set {name} deleted"],"resource":"schedule-sets","groupSummary":"manage schedules, which enqueue a job at the times given by a cron expression or at a fixed interval"},
   {"method":"getSchedule","command":"schedule show <name>","example":["nightly"],"summary":"show a schedule with its next run time and statistics","resource":"schedules","groupSummary":"manage schedules, which enqueue a job at the times given by a cron expression or at a fixed interval"},
   {"method":"deleteSchedule","command":"schedule delete <name>","example":["nightly"],"summary":"delete a schedule","note":["Jobs that the schedule has already created are not affected."],"success":["Schedule {name} deleted"],"resource":"schedules","groupSummary":"manage schedules, which enqueue a job at the times given by a cron expression or at a fixed interval"},

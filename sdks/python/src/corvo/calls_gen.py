@@ -377,8 +377,8 @@ class AccessBase(Calls):
 
     async def create_key(self, name: str, *, key: str | None = None, namespace: str | None = None, role: str | None = None, queue_scope: str | None = None, expires_at: datetime | None = None, enabled: bool | None = None, request_id: str | None = None) -> NewKey:
         """Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response,
-        because you cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give
-        new ones.
+        because you cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays
+        disabled.
 
         Args:
             name: A human-readable name for the key. The audit log records the key's actions under this name.
@@ -393,7 +393,8 @@ class AccessBase(Calls):
                 any text, for example `emails.*,reports`. By default the key may access all queues. The maximum
                 length is 4,096 characters.
             expires_at: When the key expires. By default the key never expires.
-            enabled: Whether the key can be used. The default is true.
+            enabled: Whether the key can be used. If you omit this field, a new key is enabled, and an
+                existing key stays as it is.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -597,8 +598,9 @@ class AccessBase(Calls):
         result: builtins.list[NamespaceInfo] = [decode_namespace_info(item) for item in response.namespaces]
         return result
 
-    async def create_namespace(self, name: str, *, shard: int | None = None, request_id: str | None = None) -> None:
-        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken.
+    async def create_namespace(self, name: str, *, shard: int | None = None, restore: bool | None = None, request_id: str | None = None) -> None:
+        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted
+        namespace of that name still has API keys or data.
 
         Args:
             name: The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do
@@ -606,18 +608,21 @@ class AccessBase(Calls):
             shard: The number of the shard that will store the namespace, starting at 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
                 the name was already placed in a different shard, for example by an earlier API key or job.
+            restore: Brings back a deleted namespace of this name, with the API keys, jobs and secrets that
+                it still has. Never use this for a different tenant.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = namespace_pb2.CreateNamespaceRequest(
             name=name,
             shard=None if shard is None else convert.whole("shard", shard, 0, 2147483647),
+            restore=restore,
         )
         await self._change(request, namespace_pb2.CreateNamespaceResponse, request_id)
 
     async def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted. You cannot delete
-        the `default` namespace.
+        """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
+        give its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
 
         Args:
             name: The name of the namespace.
@@ -642,7 +647,7 @@ class AccessBase(Calls):
         result: RateLimits = decode_rate_limits(response)
         return result
 
-    async def set_rate_limits(self, namespace: str, *, read_rps: float | None = None, read_burst: float | None = None, write_rps: float | None = None, write_burst: float | None = None, request_id: str | None = None) -> None:
+    async def set_rate_limits(self, namespace: str, *, read_rps: float | None = None, read_burst: float | None = None, write_rps: float | None = None, write_burst: float | None = None, keep_others: bool | None = None, request_id: str | None = None) -> None:
         """Sets the rate limits that apply to each API key in a namespace.
 
         Args:
@@ -652,6 +657,8 @@ class AccessBase(Calls):
             write_rps: The sustained number of write requests allowed per second.
             write_burst: The number of write requests allowed in a burst, before the per-second limit
                 applies.
+            keep_others: Keeps the namespace's current value for each limit that you omit, instead of
+                resetting it.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -661,6 +668,7 @@ class AccessBase(Calls):
             read_burst=read_burst,
             write_rps=write_rps,
             write_burst=write_burst,
+            keep_others=keep_others,
         )
         await self._change(request, namespace_pb2.SetNamespaceRateLimitResponse, request_id)
 
@@ -1399,28 +1407,30 @@ class Webhooks(Calls):
         result: builtins.list[WebhookInfo] = [decode_webhook_info(item) for item in response.webhooks]
         return result
 
-    async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
-        """Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
-        default, except for the secret. A new webhook receives only events that happen after it was created.
+    async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
+        """Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+        A new webhook receives only events that happen after it was created.
 
         Args:
             url: The HTTP or HTTPS URL that receives the events. Write international host names in Punycode.
                 Loopback and private network addresses are rejected, unless the server was started with
                 `--webhook-allow-private`. The maximum length is 2,048 characters.
             id: The ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID.
-            events: The event types to send, such as `completed` or `dead`. The default is `*`, which means
-                all types. An unknown type is rejected. The list can have at most 64 items.
-            secret: A secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send
-                an empty string to remove the secret. If the secret starts with `whsec_`, Corvo decodes the rest
-                as base64 for the `webhook-signature` header, as Standard Webhooks specifies. The
+            events: The event types to send, such as `completed` or `dead`. The default for a new webhook is
+                `*`, which means all types. An unknown type is rejected. The list can have at most 64 items.
+            secret: A secret that Corvo uses to sign deliveries. Omit it to keep the current secret. An empty
+                string is rejected if the webhook has a secret. If the secret starts with `whsec_`, Corvo decodes
+                the rest as base64 for the `webhook-signature` header, as Standard Webhooks specifies. The
                 `X-Corvo-Signature` header always uses the whole secret. The maximum length is 256 characters.
             enabled: Whether the webhook receives events. If you omit this field, a new webhook is enabled,
                 and an existing webhook stays as it is.
             retry_limit: The maximum number of delivery attempts per event, at most 100. The default is 20,
-                which takes about 8 minutes.
-            queues: Sends only the events from these queues. By default the webhook receives events from all
-                queues. The list can have at most 100 items.
+                which takes about 8 minutes. The default applies to an update too.
+            queues: Sends only the events from these queues. By default a new webhook receives events from
+                all queues. The list can have at most 100 items.
             generate_secret: Makes the server generate a signing secret and return it in the response.
+            remove_secret: Removes the webhook's secret, so that its deliveries are no longer signed.
+            all_queues: Makes a webhook that was limited to some queues receive the events of all queues.
             all_namespaces: Makes a new webhook receive the events of all namespaces. Only an admin of the
                 `default` namespace can do this. An update never changes which namespaces a webhook covers.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -1433,8 +1443,10 @@ class Webhooks(Calls):
             secret=secret,
             enabled=enabled,
             retry_limit=None if retry_limit is None else convert.whole("retry_limit", retry_limit, 0, 100),
-            queues=None if queues is None else [item for item in convert.items("queues", queues)],
+            queues=None if queues is None else [item for item in convert.items("queues", convert.not_empty("queues", queues))],
             generate_secret=generate_secret,
+            remove_secret=remove_secret,
+            all_queues=all_queues,
             all_namespaces=all_namespaces,
         )
         response = await self._change(request, webhook_pb2.SetWebhookResponse, request_id)
@@ -2506,8 +2518,8 @@ class SyncAccessBase(SyncCalls):
 
     def create_key(self, name: str, *, key: str | None = None, namespace: str | None = None, role: str | None = None, queue_scope: str | None = None, expires_at: datetime | None = None, enabled: bool | None = None, request_id: str | None = None) -> NewKey:
         """Creates an API key, or updates the existing key that you pass in `key`. Save the key from the response,
-        because you cannot retrieve it later. An update keeps the key's queue scope and expiry unless you give
-        new ones.
+        because you cannot retrieve it later. An update keeps the settings that you omit, so a disabled key stays
+        disabled.
 
         Args:
             name: A human-readable name for the key. The audit log records the key's actions under this name.
@@ -2522,7 +2534,8 @@ class SyncAccessBase(SyncCalls):
                 any text, for example `emails.*,reports`. By default the key may access all queues. The maximum
                 length is 4,096 characters.
             expires_at: When the key expires. By default the key never expires.
-            enabled: Whether the key can be used. The default is true.
+            enabled: Whether the key can be used. If you omit this field, a new key is enabled, and an
+                existing key stays as it is.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -2659,8 +2672,9 @@ class SyncAccessBase(SyncCalls):
         """
         return run(self._calls.namespaces())
 
-    def create_namespace(self, name: str, *, shard: int | None = None, request_id: str | None = None) -> None:
-        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken.
+    def create_namespace(self, name: str, *, shard: int | None = None, restore: bool | None = None, request_id: str | None = None) -> None:
+        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted
+        namespace of that name still has API keys or data.
 
         Args:
             name: The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do
@@ -2668,14 +2682,16 @@ class SyncAccessBase(SyncCalls):
             shard: The number of the shard that will store the namespace, starting at 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
                 the name was already placed in a different shard, for example by an earlier API key or job.
+            restore: Brings back a deleted namespace of this name, with the API keys, jobs and secrets that
+                it still has. Never use this for a different tenant.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.create_namespace(name, shard=shard, request_id=request_id))
+        return run(self._calls.create_namespace(name, shard=shard, restore=restore, request_id=request_id))
 
     def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted. You cannot delete
-        the `default` namespace.
+        """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
+        give its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
 
         Args:
             name: The name of the namespace.
@@ -2692,7 +2708,7 @@ class SyncAccessBase(SyncCalls):
         """
         return run(self._calls.rate_limits(namespace))
 
-    def set_rate_limits(self, namespace: str, *, read_rps: float | None = None, read_burst: float | None = None, write_rps: float | None = None, write_burst: float | None = None, request_id: str | None = None) -> None:
+    def set_rate_limits(self, namespace: str, *, read_rps: float | None = None, read_burst: float | None = None, write_rps: float | None = None, write_burst: float | None = None, keep_others: bool | None = None, request_id: str | None = None) -> None:
         """Sets the rate limits that apply to each API key in a namespace.
 
         Args:
@@ -2702,10 +2718,12 @@ class SyncAccessBase(SyncCalls):
             write_rps: The sustained number of write requests allowed per second.
             write_burst: The number of write requests allowed in a burst, before the per-second limit
                 applies.
+            keep_others: Keeps the namespace's current value for each limit that you omit, instead of
+                resetting it.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.set_rate_limits(namespace, read_rps=read_rps, read_burst=read_burst, write_rps=write_rps, write_burst=write_burst, request_id=request_id))
+        return run(self._calls.set_rate_limits(namespace, read_rps=read_rps, read_burst=read_burst, write_rps=write_rps, write_burst=write_burst, keep_others=keep_others, request_id=request_id))
 
 
 class SyncSearchBase(SyncCalls):
@@ -3222,34 +3240,36 @@ class SyncWebhooks(SyncCalls):
         """
         return run(self._calls.list())
 
-    def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
-        """Creates a webhook, or replaces the webhook with the given ID. Every setting that you omit returns to its
-        default, except for the secret. A new webhook receives only events that happen after it was created.
+    def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
+        """Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
+        A new webhook receives only events that happen after it was created.
 
         Args:
             url: The HTTP or HTTPS URL that receives the events. Write international host names in Punycode.
                 Loopback and private network addresses are rejected, unless the server was started with
                 `--webhook-allow-private`. The maximum length is 2,048 characters.
             id: The ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID.
-            events: The event types to send, such as `completed` or `dead`. The default is `*`, which means
-                all types. An unknown type is rejected. The list can have at most 64 items.
-            secret: A secret that Corvo uses to sign deliveries. Omit it to keep the current secret, or send
-                an empty string to remove the secret. If the secret starts with `whsec_`, Corvo decodes the rest
-                as base64 for the `webhook-signature` header, as Standard Webhooks specifies. The
+            events: The event types to send, such as `completed` or `dead`. The default for a new webhook is
+                `*`, which means all types. An unknown type is rejected. The list can have at most 64 items.
+            secret: A secret that Corvo uses to sign deliveries. Omit it to keep the current secret. An empty
+                string is rejected if the webhook has a secret. If the secret starts with `whsec_`, Corvo decodes
+                the rest as base64 for the `webhook-signature` header, as Standard Webhooks specifies. The
                 `X-Corvo-Signature` header always uses the whole secret. The maximum length is 256 characters.
             enabled: Whether the webhook receives events. If you omit this field, a new webhook is enabled,
                 and an existing webhook stays as it is.
             retry_limit: The maximum number of delivery attempts per event, at most 100. The default is 20,
-                which takes about 8 minutes.
-            queues: Sends only the events from these queues. By default the webhook receives events from all
-                queues. The list can have at most 100 items.
+                which takes about 8 minutes. The default applies to an update too.
+            queues: Sends only the events from these queues. By default a new webhook receives events from
+                all queues. The list can have at most 100 items.
             generate_secret: Makes the server generate a signing secret and return it in the response.
+            remove_secret: Removes the webhook's secret, so that its deliveries are no longer signed.
+            all_queues: Makes a webhook that was limited to some queues receive the events of all queues.
             all_namespaces: Makes a new webhook receive the events of all namespaces. Only an admin of the
                 `default` namespace can do this. An update never changes which namespaces a webhook covers.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.set(url, id=id, events=events, secret=secret, enabled=enabled, retry_limit=retry_limit, queues=queues, generate_secret=generate_secret, all_namespaces=all_namespaces, request_id=request_id))
+        return run(self._calls.set(url, id=id, events=events, secret=secret, enabled=enabled, retry_limit=retry_limit, queues=queues, generate_secret=generate_secret, remove_secret=remove_secret, all_queues=all_queues, all_namespaces=all_namespaces, request_id=request_id))
 
     def delete(self, webhook_id: str, *, request_id: str | None = None) -> None:
         """Deletes a webhook and discards its pending deliveries. The request succeeds even if the webhook does not

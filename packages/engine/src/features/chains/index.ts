@@ -12,7 +12,7 @@ import {
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { asciiWord, eachJsonField, entityId, pageSize, refuse, toMessage } from "@corvo/protocol";
+import { asciiWord, eachJsonField, entityId, pageSize, refuse, toMessage, trimAscii } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { type DocumentEdit, readFacts } from "../../core/document.js";
 import { defineFeature, jobFlag, query } from "../../core/feature.js";
@@ -231,7 +231,7 @@ function stepRequest(
   const { buf } = r;
   const inherited = new Map(Object.entries(passed));
   const own: string[] = [];
-  const given = textOf(buf, next.payloadJsonStart, next.payloadJsonEnd).trim();
+  const given = trimAscii(textOf(buf, next.payloadJsonStart, next.payloadJsonEnd));
   if (given !== "" && given !== "null" && !given.startsWith("{")) own.push(`"payload":${given}`);
   else if (given !== "")
     eachJsonField(buf, next.payloadJsonStart, next.payloadJsonEnd, (keyStart, keyEnd, valueStart, valueEnd) => {
