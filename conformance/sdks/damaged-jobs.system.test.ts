@@ -41,7 +41,7 @@ try {
   const python = snippet(`
 for job in await client.jobs(["${lost}", "${kept}"], on_damaged=print): print(job.id)
 try:
-    async for job in client.search.jobs(corvo.JobFilter(payload_contains="order")): print(job.id)
+    async for job in client.search.jobs(corvo.admin.JobFilter(payload_contains="order")): print(job.id)
 except corvo.CorvoError as error: print(error)
 `);
   expect(await printedIds(here, `${folder}/bin/python`, "-c", pythonProgram(python))).toEqual(expected);
@@ -49,7 +49,7 @@ except corvo.CorvoError as error: print(error)
   const go = snippet(`
 jobs, err := client.Jobs(ctx, "${lost}", "${kept}")
 fmt.Println(err, jobs[0].ID)
-for job, err := range client.Search.Jobs(ctx, corvo.JobFilter{PayloadContains: corvo.Ptr("order")}) { fmt.Println(job.ID, err) }
+for job, err := range admin.New(client).Search.Jobs(ctx, admin.JobFilter{PayloadContains: corvo.Ptr("order")}) { fmt.Println(job.ID, err) }
 `);
   writeGoModule(here);
   writeFile(join(here, "main.go"), goProgram(go));

@@ -127,7 +127,12 @@ it("time", async () => {
   const { key } = await newKey({ role: "admin", expires_at });
   const lasting = await newKey({ role: "readonly" });
   const later = /^403 expires_at must not be later than 2990-01-01T00:00:00.000Z, when your own key expires\.$/;
-  for (const more of [{}, { expires_at: "2990-01-01T00:00:01Z" }, { key }, { key: lasting.key }])
+  for (const more of [
+    {},
+    { expires_at: "2990-01-01T00:00:01Z" },
+    { key, expires_at: "2990-01-01T00:00:01Z" },
+    { key: lasting.key },
+  ])
     expect(await refusal("auth/keys", { name: "n", role: "readonly", ...more }, key)).toMatch(later);
   expect(await refusal(`auth/keys/${lasting.hash}/roles`, { role: "all" }, key)).toMatch(later);
   await post(`auth/keys/${lasting.hash}/roles`, { role: "keys" });

@@ -100,7 +100,7 @@ describe("webhooks over REST", () => {
     expect(changed.json).toEqual({ status: "ok", id });
     expect(await shown(id)).toMatchObject({
       url: "https://hooks.example/y",
-      events: ["*"],
+      events: ["completed", "dead"],
       has_secret: true,
       enabled: true,
       retry_limit: 3,

@@ -123,14 +123,14 @@
       gives: { costUsd: 0.5 }
     - finish: { run: $run.run, outcome: { return: 1 } }
 
-- name: a step of a handler adds jobs and ends the attempt
+- name: a commit of a handler adds jobs and ends the attempt
   steps:
     - work: { worker: =w, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1 }
       as: job
     - event: { event: started, worker: =w }
       as: run
-    - step: { run: $run.run, result: 7, jobs: [{ queue: =more, payload: 2 }] }
+    - commit: { run: $run.run, result: 7, jobs: [{ queue: =more, payload: 2 }] }
       gives: { state: completed }
     - finish: { run: $run.run, outcome: { return: ignored } }
     - job: { id: $job.id }

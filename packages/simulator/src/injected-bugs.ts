@@ -70,7 +70,7 @@ export const planted: Record<string, InjectedBug> = {
     if (reports.length > 0) state.reports.splice(0, state.reports.length, ...reports);
     return outcome;
   }),
-  "attempts of earlier iterations that count": foundBy(27, ({ state }, command, run) => {
+  "attempts of earlier iterations that count": foundBy(3, ({ state }, command, run) => {
     if (command.verb === "fail") for (const job of state.jobs.values()) job.attemptsBefore = 0;
     return run(command);
   }),

@@ -1,4 +1,4 @@
-// `corvo purge`: deletes the finished jobs of all shards on demand. Each shard's leader executes its own part.
+// `corvo job purge`: deletes the finished jobs of all shards on demand. Each shard's leader executes its own part.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { PurgeResultSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";

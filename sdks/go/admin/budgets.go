@@ -1,11 +1,13 @@
-package corvo
+package admin
 
 // This file sets and deletes budgets, which take a [BudgetScope]. The other calls of [Budgets] are generated.
 
 import (
 	"context"
 
+	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // BudgetScope is what a budget limits. Use [QueueBudget], [TagBudget] or [GlobalBudget].
@@ -48,33 +50,40 @@ const (
 	ExceedAlert  OnExceed = "alert_only" // The server only emits an event.
 )
 
-// Budget holds the limits of a budget in US dollars, each from 0 to 1,000,000. Set at least one of them.
+// Budget holds the limits of a budget in US dollars, each from 0 to 1,000,000. A new budget needs at least one of them.
 type Budget struct {
-	// DailyUSD is the limit per UTC day, or nil for no limit.
+	// DailyUSD is the limit per UTC day, or nil to leave it as it is.
 	DailyUSD *float64
-	// PerJobUSD is the limit per job, or nil for no limit.
+	// PerJobUSD is the limit per job, or nil to leave it as it is.
 	PerJobUSD *float64
-	// OnExceed says what happens when a limit is exceeded. The default is [ExceedHold].
+	// RemoveDailyUSD removes the limit per day.
+	RemoveDailyUSD bool
+	// RemovePerJobUSD removes the limit per job.
+	RemovePerJobUSD bool
+	// OnExceed says what happens when a limit is exceeded. The default for a new budget is [ExceedHold].
 	OnExceed OnExceed
 }
 
-// Set creates or replaces the budget of a scope. If the new limit is higher, jobs that were held can run again.
-func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, options ...CallOption) error {
-	if _, err := checkedQueue(scope.target); err != nil && scope.kind == "queue" {
-		return err
+// Set creates or updates the budget of a scope. An update keeps the settings that you omit. If you raise a limit, the
+// jobs that it was holding can run again.
+func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, options ...corvo.CallOption) error {
+	check := new(convert.Check)
+	if scope.kind == "queue" {
+		check.Queue(scope.target)
 	}
-	_, err := call(ctx, b.c, b.c.rpc.budget.SetBudget, &corvov1.SetBudgetRequest{
+	_, err := checkedCall(ctx, b.c, check, b.c.rpc.budget.SetBudget, &corvov1.SetBudgetRequest{
 		Scope: scope.kind, Target: scope.target, DailyUsd: budget.DailyUSD, PerJobUsd: budget.PerJobUSD,
+		RemoveDailyUsd: budget.RemoveDailyUSD, RemovePerJobUsd: budget.RemovePerJobUSD,
 		OnExceed: string(budget.OnExceed), Namespace: scope.namespace, AllNamespaces: scope.allNamespaces,
 	}, options...)
 	return err
 }
 
 // Delete deletes a budget and releases the jobs that it was holding. It succeeds even if the budget does not exist.
-func (b *Budgets) Delete(ctx context.Context, scope BudgetScope, options ...CallOption) error {
+func (b *Budgets) Delete(ctx context.Context, scope BudgetScope, options ...corvo.CallOption) error {
 	request := &corvov1.DeleteBudgetRequest{
 		Scope: scope.kind, Target: scope.target, Namespace: scope.namespace, AllNamespaces: scope.allNamespaces,
 	}
-	_, err := call(ctx, b.c, b.c.rpc.budget.DeleteBudget, request, options...)
+	_, err := checkedCall(ctx, b.c, new(convert.Check), b.c.rpc.budget.DeleteBudget, request, options...)
 	return err
 }
