@@ -1,8 +1,10 @@
 // Handles the JoinCluster request on the leader. It checks that the new node is compatible and reachable, adds it to
 // the cluster, and tells it how to connect to the other nodes. The joining node's side is in join.ts.
+
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { JoinClusterRequest, JoinClusterResponseSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { isRefusal } from "@corvo/protocol";
+import { corvoVersion, isPrerelease } from "@corvo/protocol/formats";
 import type { NodeInfo } from "@corvo/replica";
 import { RpcError, rejected } from "@corvo/transport";
 import { addressOfShard } from "../config/shard-directories.js";
@@ -56,6 +58,10 @@ async function introduction({ nodes, fileStore, keyForNew }: Membership, added: 
 
 /** Adds the node to all shards. Returns false if it was already in the cluster. */
 async function add(membership: Membership, node: NodeInfo): Promise<boolean> {
+  if (isPrerelease(node.version))
+    throw joinError(
+      `Node ${node.name} runs Corvo ${node.version}, which cannot read the data of Corvo ${corvoVersion}. Upgrade the node before it joins.`,
+    );
   const joined = await addNode(membership, node);
   if (isRefusal(joined)) throw toRpcError(joined);
   return joined.added;

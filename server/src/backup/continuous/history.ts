@@ -7,7 +7,9 @@
 //
 // A log object's name starts with its last index, so a listing can begin at the first object that contains a given entry.
 // Its random end keeps two servers from overwriting each other's entries. A digest would let outsiders test guesses of the content.
+
 import { hash, randomBytes } from "node:crypto";
+import { corvoVersion } from "@corvo/protocol/formats";
 import type { TermSpan } from "@corvo/raft";
 import type { LoggedEntry } from "@corvo/storage";
 import type { Bucket } from "./bucket.js";
@@ -18,15 +20,19 @@ export interface Moment {
   timeMs: number;
 }
 
+/** A full backup of one shard, from which a restore replays the log. */
 export interface Base extends Moment {
-  /** The time at which the upload began, a dot, and random digits. */
+  /** The ID consists of the time at which the upload began, a dot, and random digits. */
   id: string;
   parts: number;
   /** The number of archive ranges that were damaged on the server's disk, and that the base therefore lacks. */
   damaged: number;
 }
 
-/** The moment is that of the object's last entry. Its time is 0 if no entry has one. */
+/**
+ * An object with consecutive log entries. `index` and `timeMs` describe its last entry, and `timeMs` is 0 if no entry
+ * has a time.
+ */
 export interface LogObject extends Moment {
   path: string;
   first: number;
@@ -35,6 +41,8 @@ export interface LogObject extends Moment {
 
 export interface LogContent {
   entries: LoggedEntry[];
+  /** The version of Corvo that uploaded the entries. `putLog` sets it. */
+  writtenBy?: string;
   /** The digest of the entry that precedes these entries, if it was known. */
   previous?: string;
   /** Identifies the log up to the last entry, even to a node that has deleted these entries. */
@@ -43,7 +51,10 @@ export interface LogContent {
   stateHash?: { low: number; high: number };
 }
 
-/** The moment is the latest one that can be restored. Its index is 0 before the first base. */
+/**
+ * Says how far a shard's history reaches. `index` and `timeMs` are the latest moment that can be restored, and `index`
+ * is 0 before the first base.
+ */
 export interface Status extends Moment {
   writtenMs: number;
   /** Identifies the uploaded log, as in `LogContent`, whose objects retention may have deleted. */
@@ -68,6 +79,7 @@ export const digestOf = ({ term, type, data }: LoggedEntry): string => `${term}-
 /** A log object has a line of JSON, and then for each entry its term (8 bytes), type (4), length (4) and data. */
 export const entryHeadBytes = 16;
 
+/** Names, lists and writes the objects of one shard within one timeline. */
 export class ShardHistory {
   readonly folder: string;
   readonly statusPath: string;
@@ -119,7 +131,7 @@ export class ShardHistory {
   }
 
   async putLog({ entries, ...header }: LogContent, timeMs: number): Promise<void> {
-    const line = `${JSON.stringify(header)}\n`;
+    const line = `${JSON.stringify({ writtenBy: corvoVersion, ...header })}\n`;
     const bytes = Buffer.allocUnsafeSlow(
       entries.reduce((sum, { data }) => sum + entryHeadBytes + data.length, line.length),
     );
@@ -163,7 +175,10 @@ export function endOfLog({ index, timeMs }: Moment, log: readonly LogObject[]): 
   return end;
 }
 
-/** Membership changes and the empty entry of a new leader have no commands and no time. */
+/**
+ * Reports whether an entry has commands, and thus a time. Membership changes and a new leader's empty entry have
+ * neither.
+ */
 export const hasCommands = ({ type, data }: LoggedEntry): boolean => type === 0 && data.length > 0;
 
 export function decodeLog({ first }: LogObject, bytes: Buffer): LogContent {
