@@ -111,7 +111,7 @@ func TestAdministration(t *testing.T) {
 			t.Error(roles, err)
 		}
 		expectReason(t, admin.New(reader).Access.SetRateLimits(ctx, "default", admin.RateLimitOptions{}), corvo.PermissionDenied)
-		_, err = access.CreateKey(ctx, "bob", admin.KeyOptions{Key: otherKey, Disabled: true})
+		_, err = access.CreateKey(ctx, "bob", admin.KeyOptions{Key: otherKey, Enabled: corvo.Ptr(false)})
 		must(t, err)
 		_, err = admin.New(reader).Queues(ctx)
 		expectReason(t, err, corvo.Unauthenticated)

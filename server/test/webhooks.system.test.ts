@@ -100,12 +100,12 @@ describe("webhooks over REST", () => {
     expect(changed.json).toEqual({ status: "ok", id });
     expect(await shown(id)).toMatchObject({
       url: "https://hooks.example/y",
-      events: ["*"],
+      events: ["completed", "dead"],
       has_secret: true,
       enabled: true,
       retry_limit: 3,
     });
-    await server.rest.post("webhooks", { id, url: "https://hooks.example/y", secret: "" });
+    await server.rest.post("webhooks", { id, url: "https://hooks.example/y", remove_secret: true });
     expect(await shown(id)).toMatchObject({ has_secret: false });
     expect((await server.rest.delete(`webhooks/${id}`)).json).toEqual({ status: "deleted", id });
     expect((await server.rest.delete(`webhooks/${id}`)).json).toEqual({ status: "deleted", id });

@@ -65,7 +65,7 @@ const leaderGone = (): RpcError => rejected("NOT_LEADER", "The leader has change
 /**
  * Unlike `NOT_LEADER`, this error does not promise that the request had no effect. Clients still reconnect after it.
  */
-const connectionLost = (): RpcError =>
+export const connectionLost = (): RpcError =>
   rejected(
     "UNAVAILABLE",
     "The connection to the leader broke. The request may have taken effect, so check before you repeat a write.",
