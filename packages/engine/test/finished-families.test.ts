@@ -7,7 +7,7 @@ import { Transcript } from "./transcript.js";
 const workflows = {
   "a call": "write P call:one:child; fetch queue=child; ack C cost=$; ack P",
   "a detached child that outlives its parent": "write P detach:one:child; ack P; fetch queue=child; ack C cost=$",
-  "a child added with commit": "step P child keep=1; ack P; fetch queue=child; ack C cost=$",
+  "a child added with commit": "commit P child keep=1; ack P; fetch queue=child; ack C cost=$",
   "a child that is cancelled with its parent": "write P call:one:child; cancel P; fail P final=1",
 };
 
