@@ -4,7 +4,6 @@
 import { ArchiveSegments } from "./archive/archive-segments.js";
 import type { RepairableArchive } from "./archive/archive-store.js";
 import { archiveDirectory } from "./archive/scan.js";
-import { noteEngineLevel } from "./directory-version.js";
 import { DataDirectoryError, type Disk, readWholeFile, writeWholeFile } from "./disk/disk.js";
 import type { FailpointHook } from "./disk/failpoints.js";
 import { type SpaceReserve, worsePressure } from "./disk/space.js";
@@ -21,6 +20,7 @@ import type { LogCounters, LogFound, LogStore } from "./log/log-store.js";
 import { createSegmentLog, openSegmentLog } from "./log/segment-log-open.js";
 import { SnapshotFiles } from "./snapshots/snapshot-files.js";
 import type { SnapshotStore } from "./snapshots/snapshot-store.js";
+import { noteEngineLevel } from "./verify/directory-version.js";
 
 export interface StorageOptions {
   disk: Disk;

@@ -20,7 +20,6 @@ export {
   readBackup,
 } from "./backup-file.js";
 export { openStorage, type Storage, type StorageOptions } from "./data-directory.js";
-export { assertDirectoryVersion } from "./directory-version.js";
 export { lockDirectory, lockFile, userOfDirectory } from "./disk/directory-lock.js";
 export * from "./disk/disk.js";
 export * from "./disk/failpoints.js";
@@ -42,6 +41,7 @@ export {
   type SnapshotFilesOptions,
 } from "./snapshots/snapshot-files.js";
 export * from "./snapshots/snapshot-store.js";
+export { assertDirectoryVersion } from "./verify/directory-version.js";
 export type { VerifiedFile, VerifyProblem, VerifyReport } from "./verify/report.js";
 export { shardDirectoryName } from "./verify/shards.js";
 export { type VerifyOptions, verifyDataDirectory } from "./verify/verify.js";

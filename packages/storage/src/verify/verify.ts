@@ -2,13 +2,13 @@
 // what to do.
 
 import { engineLevel } from "@corvo/protocol";
-import { assertDirectoryVersion, assertShardVersion } from "../directory-version.js";
 import { lockDirectory } from "../disk/directory-lock.js";
 import { type Disk, readWholeFile } from "../disk/disk.js";
 import { nodeDisk } from "../disk/node-disk.js";
 import { type DirectoryIdentity, decodeIdentity } from "../format/identity.js";
 import { decodeSegmentHeader, segmentHeaderBytes } from "../format/segment.js";
 import { checkArchive } from "./archive.js";
+import { assertDirectoryVersion, assertShardVersion } from "./directory-version.js";
 import { checkLevel, checkLog } from "./log.js";
 import { Repairer } from "./repair.js";
 import { fromBackup, type VerifyProblem, type VerifyReport, withRepair } from "./report.js";

@@ -2,11 +2,11 @@
 // they read or change anything else, so that no other code can mistake another version's files for damage.
 
 import { assertFormat, assertLevel, corvoVersion } from "@corvo/protocol/formats";
-import { type Disk, errorCode, readWholeFile, writeWholeFile } from "./disk/disk.js";
-import { nodeDisk } from "./disk/node-disk.js";
-import { encodeIdentity, readIdentityFile } from "./format/identity.js";
-import { formatOfSegment, segmentHeaderBytes } from "./format/segment.js";
-import { shardDirectories } from "./verify/shards.js";
+import { type Disk, errorCode, readWholeFile, writeWholeFile } from "../disk/disk.js";
+import { nodeDisk } from "../disk/node-disk.js";
+import { encodeIdentity, readIdentityFile } from "../format/identity.js";
+import { formatOfSegment, segmentHeaderBytes } from "../format/segment.js";
+import { shardDirectories } from "./shards.js";
 
 const subject = "the data directory";
 
