@@ -58,6 +58,8 @@ export class Trial {
   private readonly executions = new Map<string, LiveExecution>();
   private readonly nodes = new Map<string, Node>();
   private readonly children = new Map<string, Child>();
+  /** The jobs as they were last seen. Each kill of the worker moves the clock by hours, so retention can delete a finished child. */
+  private readonly listed = new Map<string, ListedJob>();
   private unsent: Wait[];
   /** The runner's own requests, which it sends one after another. */
   private requests: Promise<unknown> = Promise.resolve();
@@ -132,7 +134,9 @@ export class Trial {
   }
 
   /** Reacts to the current states of the jobs. It returns true once nothing more can happen. */
-  async look(jobs: ReadonlyMap<string, ListedJob>): Promise<boolean> {
+  async look(current: ReadonlyMap<string, ListedJob>): Promise<boolean> {
+    const jobs = this.listed;
+    for (const id of this.jobIds) if (current.has(id)) jobs.set(id, current.get(id)!);
     for (const [id, { job }] of this.latest)
       if (jobs.get(id)?.state === "scheduled") this.sendSignals(job, ({ sent }) => sent === "later", 1);
     const root = finished(jobs.get(this.id));

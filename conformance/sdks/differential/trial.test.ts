@@ -1,0 +1,19 @@
+import { expect, test } from "vitest";
+import type { Driver, DriverEvent } from "../driver.js";
+import type { Program } from "./programs.js";
+import { type ListedJob, rootPayload, Trial } from "./trial.js";
+
+test("a trial ends although the server has deleted a finished child in the meantime", async () => {
+  const program: Program = [{ kind: "call", label: "call1", child: { label: "child2", program: [] } }];
+  const trial = new Trial({ seed: 0, program, maxAttempts: 1, retries: false }, async () => ({}));
+  const driver = { request: async () => ({}) } as unknown as Driver;
+  for (const id of [rootPayload, "child2"]) {
+    await trial.hear({ event: "started", run: id, job: { id, fence: "1", payload: id } } as DriverEvent, driver);
+    await trial.hear({ event: "ended", worker: id } as DriverEvent, driver);
+  }
+  const look = (...jobs: ListedJob[]) => trial.look(new Map(jobs.map((job) => [job.id, job])));
+
+  expect(await look({ id: rootPayload, state: "active" }, { id: "child2", state: "completed", result: 7 })).toBe(false);
+  expect(await look({ id: rootPayload, state: "dead" })).toBe(true);
+  expect(trial.history.children.get("child2")).toMatchObject({ state: "completed", result: 7 });
+});
