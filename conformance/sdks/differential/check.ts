@@ -2,7 +2,7 @@
 import { expect } from "vitest";
 import { sdkNames } from "../suite.js";
 import { generateScenario } from "./generate.js";
-import { describeOutcome, isFailure, summarize } from "./report.js";
+import { describeOutcome, isFailure, printFailures, summarize } from "./report.js";
 import { runInHelper, runOnServer } from "./runner.js";
 
 export const targets = sdkNames().flatMap((sdk) => ["a server", "its test helper"].map((place) => ({ sdk, place })));
@@ -10,7 +10,9 @@ export const targets = sdkNames().flatMap((sdk) => ["a server", "its test helper
 /** Runs the programs of these seeds, prints the counts, and fails if any program is silently wrong or stuck. */
 export async function checkPrograms({ sdk, place }: (typeof targets)[number], seeds: readonly number[]): Promise<void> {
   const inHelper = place !== "a server";
-  const outcomes = await (inHelper ? runInHelper : runOnServer)(sdk, seeds.map(generateScenario));
+  const outcomes = await (inHelper ? runInHelper : runOnServer)(sdk, seeds.map(generateScenario), {
+    onOutcome: printFailures(sdk, inHelper),
+  });
   console.log(summarize(`${sdk} on ${place}`, outcomes));
   const failures = outcomes.filter(isFailure);
   const details = failures.slice(0, 3).map((outcome) => describeOutcome(sdk, inHelper, outcome));

@@ -1,7 +1,7 @@
 import { parseArgs } from "node:util";
 import { generateScenario } from "./generate.js";
 import { allNodes } from "./programs.js";
-import { describeOutcome, isFailure, summarize } from "./report.js";
+import { describeOutcome, isFailure, printFailures, summarize } from "./report.js";
 import { type Outcome, runInHelper, runOnServer } from "./runner.js";
 
 /** The command line of `run.mjs`. Resolves with the exit code. */
@@ -25,6 +25,7 @@ export async function main(argv: readonly string[]): Promise<number> {
   );
   const outcomes = await (values.helper ? runInHelper : runOnServer)(values.driver, scenarios, {
     patienceMs: 1000 * Number(values.patience),
+    onOutcome: printFailures(values.driver, values.helper, 0),
     log: values.verbose ? (line) => process.stderr.write(`${line}\n`) : undefined,
   });
   const size = ({ scenario, history }: Outcome) => 3 * allNodes(scenario.program).length + history.events.length;

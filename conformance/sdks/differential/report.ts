@@ -28,6 +28,19 @@ export function summarize(title: string, outcomes: readonly Outcome[]): string {
   ].join("\n");
 }
 
+const detailedFailuresMax = 10;
+
+/** Returns a listener that prints each failure at once, so that a run that is stopped later has still told what it found. */
+export function printFailures(sdk: string, inHelper: boolean, detailedMax = detailedFailuresMax) {
+  let count = 0;
+  return (outcome: Outcome): void => {
+    if (!isFailure(outcome)) return;
+    const lines = describeOutcome(sdk, inHelper, outcome).split("\n");
+    // Vitest can hold back what a test writes to the console.
+    process.stderr.write(`${(count++ < detailedMax ? lines : [lines[0], lines.at(-1)]).join("\n")}\n\n`);
+  };
+}
+
 /** Shows a program with everything that happened to it, and the command that runs it again. */
 export function describeOutcome(sdk: string, inHelper: boolean, { scenario, history, verdict }: Outcome): string {
   const { seed, program, change, maxAttempts } = scenario;

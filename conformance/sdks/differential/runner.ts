@@ -22,6 +22,8 @@ export interface RunOptions {
   /** How long nothing may happen to a job before it counts as stuck. The default is longer than any wait of an SDK. */
   patienceMs?: number;
   log?: (line: string) => void;
+  /** Is called as soon as a scenario has its verdict. */
+  onOutcome?: (outcome: Outcome) => void;
 }
 
 const trialsAtOnce = 40;
@@ -78,7 +80,7 @@ export async function runOnServer(
   const board = new Switchboard();
   try {
     board.driver = await startDriver(sdk, { ...options, heard: (event) => board.hear(event) });
-    return await new ServerRun(sdk, bed, board, options.patienceMs ?? 45_000).run(scenarios);
+    return await new ServerRun(sdk, bed, board, options.patienceMs ?? 45_000, options.onOutcome).run(scenarios);
   } finally {
     await board.driver?.kill();
     await bed.close();
@@ -99,6 +101,7 @@ class ServerRun {
     private readonly bed: Bed,
     private readonly board: Switchboard,
     private readonly patienceMs: number,
+    private readonly onOutcome: RunOptions["onOutcome"],
   ) {}
 
   async run(scenarios: readonly Scenario[]): Promise<Outcome[]> {
@@ -148,6 +151,7 @@ class ServerRun {
     const conclude = (verdict: Verdict) => {
       this.running.delete(trial);
       this.outcomes.push({ scenario, history, verdict });
+      this.onOutcome?.({ scenario, history, verdict });
     };
     if (await trial.look(jobs)) {
       readOutput(await this.output(trial.id), history);
@@ -165,7 +169,7 @@ class ServerRun {
     seen.events = events;
     if (events < eventsMax && performance.now() - seen.sinceMs < this.patienceMs) return;
     const steps = await this.steps(trial.id);
-    const states = trial.jobIds.map((id) => jobs.get(id)?.state).join(", ");
+    const states = trial.jobIds.map((id) => jobs.get(id)?.state ?? "deleted").join(", ");
     conclude({
       kind: "stuck",
       reason: `The job and its children are ${states}. Its steps are: ${steps.map(({ name, state }) => `${name} ${state}`).join(", ")}`,
@@ -236,8 +240,11 @@ export async function runInHelper(
   board.driver = await startDriver(sdk, { ...options, heard: (event) => board.hear(event) });
   const [outcomes, remaining] = [[] as Outcome[], scenarios.values()];
   const lane = async () => {
-    for (const scenario of remaining)
-      outcomes.push(await helperOutcome(sdk, withoutFaults(scenario), board, options.patienceMs ?? 45_000));
+    for (const scenario of remaining) {
+      const outcome = await helperOutcome(sdk, withoutFaults(scenario), board, options.patienceMs ?? 45_000);
+      outcomes.push(outcome);
+      options.onOutcome?.(outcome);
+    }
   };
   try {
     await Promise.all(Array.from({ length: trialsAtOnce }, lane));
