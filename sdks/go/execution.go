@@ -212,7 +212,10 @@ func (e *execution) advance() {
 			e.advanceAt(now.Add(wait))
 		}
 	}
-	if e.releaseNewSteps(); e.outcome == nil || e.busy > 0 {
+	if e.outcome == nil {
+		return
+	}
+	if e.releaseNewSteps(); e.busy > 0 {
 		return
 	}
 	select {

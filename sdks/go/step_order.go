@@ -66,7 +66,7 @@ type deliveryOrder struct {
 	ownCalls             int       // the calls from the handler's own goroutine
 	// skipped has the overdue steps that a goroutine has stopped waiting for, with the value of ownCalls at that time.
 	skipped map[string]int
-	// hasWaitedInVain is true once an inserted result has given up waiting for a busy goroutine.
+	// hasWaitedInVain is true once an inserted result or a new step has given up waiting for a busy goroutine.
 	hasWaitedInVain bool
 }
 
@@ -211,12 +211,14 @@ func (e *execution) deliverNext(now time.Time) time.Duration {
 		}
 		c, wait := e.takeReady(now)
 		switch {
-		case c == nil && e.caughtUp != nil && now.Sub(e.progressAt) < schedulingTime:
-			left := schedulingTime - now.Sub(e.progressAt)
-			return min(left, cmp.Or(wait, left))
 		case c == nil && e.caughtUp != nil:
-			e.isStalled = true
-			return wait
+			if left := e.timeForReplay(now, wait > 0); left > 0 {
+				return min(left, cmp.Or(wait, left))
+			}
+			if e.isCatchingUp() { // the missing records may lie behind the new steps, so their time starts again
+				e.isStalled, e.progressAt = true, now
+			}
+			e.releaseNewSteps()
 		case c == nil && (wait > 0 || e.busy > 0):
 			return wait
 		case c == nil:
@@ -294,8 +296,10 @@ func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
 	if left := schedulingTime - now.Sub(c.calledAt); left > 0 && c.goroutine != 0 && e.isCatchingUp() {
 		return nil, min(left, cmp.Or(wait, left)) // other goroutines may be about to take earlier results
 	}
-	if left := e.timeForSlowBranches(c, now); left > 0 {
-		return nil, min(left, cmp.Or(wait, left))
+	if c.goroutine != 0 { // a step that runs again after a retry is inserted too
+		if left := e.timeForSlowBranches(now); left > 0 {
+			return nil, min(left, cmp.Or(wait, left))
+		}
 	}
 	// An earlier result is held back. A look at the goroutines can miss its slow branch, so that branch gets its chance first.
 	if left := overdueTime/2 - now.Sub(e.progressAt); left > 0 && wait > 0 {
@@ -305,10 +309,26 @@ func (e *execution) takeReady(now time.Time) (c *stepCall, wait time.Duration) {
 	return c, 0
 }
 
-// timeForSlowBranches returns how long an inserted result still has to wait for goroutines that are busy outside of steps. A
-// step that runs again after a retry is inserted too, and they may have received their results before it.
-func (e *execution) timeForSlowBranches(c *stepCall, now time.Time) time.Duration {
-	if c.goroutine == 0 || e.hasWaitedInVain || e.nextExpected() == nil {
+// timeForReplay returns how long new steps still have to wait although no result can be delivered now. isHeld says that a
+// result is waiting for a slower branch.
+func (e *execution) timeForReplay(now time.Time, isHeld bool) time.Duration {
+	if e.isStalled || (!isHeld && e.nextExpected() == nil) {
+		return 0
+	}
+	patience := schedulingTime
+	if isHeld { // a look at the goroutines can miss that branch
+		patience = overdueTime / 2
+	}
+	if left := patience - now.Sub(e.progressAt); left > 0 {
+		return left
+	}
+	return e.timeForSlowBranches(now)
+}
+
+// timeForSlowBranches returns how long to wait for goroutines that are busy outside of steps, because they may be on their way
+// to results that an earlier execution has received.
+func (e *execution) timeForSlowBranches(now time.Time) time.Duration {
+	if e.hasWaitedInVain || e.nextExpected() == nil {
 		return 0
 	}
 	left := overdueTime + e.linger() - now.Sub(e.progressAt)
@@ -332,7 +352,7 @@ func (e *execution) timeForExpected(c *stepCall, at place, now time.Time) time.D
 			wait = 0
 		case wasEarlier: // or else its goroutine has not been scheduled yet
 			wait = schedulingTime - waited
-		case e.inserting > 0 || len(e.readyInserted) > 0: // the step may lie behind an inserted one
+		case e.inserting > 0 || len(e.readyInserted) > 0 || e.caughtUp != nil: // the step may lie behind an inserted one
 			wait = overdueTime
 		case wait <= 0 && c.goroutine != 0:
 			if wait = e.timeForSiblings(now); wait == 0 {

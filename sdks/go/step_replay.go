@@ -20,6 +20,8 @@ type replay struct {
 	expected []*corvov1.StepRecord
 	// received has the versions of results that an earlier execution is known to have received.
 	received map[uint32]bool
+	// loadedVersion is the highest place of an outcome that was recorded before this execution.
+	loadedVersion uint32
 	// patches record that Patched has returned false. They wait until the handler reaches a recorded step.
 	patches []*corvov1.StepWrite
 	// caughtUp is closed when the goroutines that wait for the replay may start their steps. It is nil if none is waiting.
@@ -38,6 +40,7 @@ func (e *execution) beginReplay() {
 			continue
 		}
 		e.received[r.AfterVersion], e.received[r.ReceivedVersion] = true, true
+		e.loadedVersion = max(e.loadedVersion, r.CreatedVersion, r.FinishedVersion, r.HandledVersion)
 		isNeeded := e.rollback != nil && e.rollback.missing[r.Name]
 		if (isWithdrawn(r) && !isNeeded) || Reason(r.ErrorReason) == BranchAbandoned { // its branch may be cancelled before it gets there
 			continue
@@ -78,28 +81,46 @@ func (r *replay) reachRecord() (patches []*corvov1.StepWrite) {
 
 func (r *replay) isCatchingUp() bool { return !r.isStalled && r.nextExpected() != nil }
 
-// letReplayCatchUp delays a goroutine's new step while other goroutines are still replaying theirs. The step may belong to
-// the loser of a race that they are about to decide again. It releases e.mu while it waits.
+// mayHaveLost reports whether a result is on its way through the handler that must get the chance to cancel a new call.
+//
+// That is true of a replayed result, because the call may have lost a race without leaving a record. If the call has an undo,
+// it is also true of a new result. A rollback's replay would cancel the call's goroutine before it has reached that undo.
+func (e *execution) mayHaveLost(c *stepCall) bool {
+	if !c.isCancellable {
+		return false
+	}
+	if e.isBatonOut && e.batonHolder != 0 && (c.undo != nil || e.position <= e.loadedVersion) {
+		return true
+	}
+	isReplayed := func(other *stepCall) bool { return other != nil && other.place.version <= e.loadedVersion }
+	startsWithReplayed := func(calls []*stepCall) bool { return len(calls) > 0 && isReplayed(calls[0]) }
+	return isReplayed(e.offered) || startsWithReplayed(e.ready) || startsWithReplayed(e.readyInserted)
+}
+
+// letReplayCatchUp delays a goroutine's new step until other goroutines have reached their records and dealt with their
+// results. The step may belong to the loser of a race that they are about to decide. It releases e.mu while it waits.
 func (e *execution) letReplayCatchUp(c *stepCall) {
-	if c.goroutine == 0 || e.outcome != nil || !e.isCatchingUp() {
+	if c.goroutine == 0 || e.outcome != nil || (!e.isCatchingUp() && !e.mayHaveLost(c)) {
 		return
 	}
 	if e.caughtUp == nil {
 		e.caughtUp = make(chan struct{})
 	}
 	caughtUp := e.caughtUp
+	c.isHeldBack = true
 	e.advance()
 	e.mu.Unlock()
-	defer e.mu.Lock()
 	select {
 	case <-caughtUp:
 	case <-c.ctx.Done():
 	}
+	e.mu.Lock()
+	c.isHeldBack = c.isCancelled()
 }
 
-// releaseNewSteps ends letReplayCatchUp if there is no reason to wait any longer.
+// releaseNewSteps ends letReplayCatchUp.
 func (e *execution) releaseNewSteps() {
-	if e.caughtUp != nil && (e.outcome != nil || !e.isCatchingUp()) {
+	if e.caughtUp != nil {
 		close(e.caughtUp)
 		e.caughtUp = nil
 	}

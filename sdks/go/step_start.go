@@ -44,6 +44,8 @@ type stepCall struct {
 	after    uint32 // the handler's position when it made the call
 	inserted bool   // the call has started a step during the replay
 	isBusy   bool
+	// isHeldBack is true if the call is busy but has started nothing, because it waits for the replay or was cancelled there.
+	isHeldBack bool
 	// followsError is what the execution's method of that name said when the call was made.
 	followsError bool
 	// isOvertaken is true if the handler has cancelled the call and started another step while the call was busy.
@@ -314,7 +316,7 @@ func (e *execution) forCancelledCalls(visit func(*stepCall)) {
 
 func (e *execution) withdrawCancelledCalls() {
 	e.forCancelledCalls(func(c *stepCall) {
-		if !c.isBusy {
+		if !c.isBusy || c.isHeldBack {
 			e.withdraw(c)
 		}
 	})

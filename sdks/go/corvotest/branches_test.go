@@ -375,3 +375,82 @@ func TestAStepThatStartedDuringAReplayDoesNotOvertakeASlowGoroutineLater(t *test
 		}
 	})
 }
+
+// race returns the error of the first branch that ends, and cancels the others.
+func race(ctx context.Context, branches ...func(context.Context) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	errs := make(chan error, len(branches))
+	for _, branch := range branches {
+		go func() { errs <- branch(ctx) }()
+	}
+	return <-errs
+}
+
+// afterRead returns a branch that starts with a read outside of steps, which takes this long unless it is cancelled.
+func afterRead(d time.Duration, branch func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		select {
+		case <-time.After(d):
+			return branch(ctx)
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// winAfterAMillisecond is a branch that is a little slow to end after its result, as if it had lost its core.
+func winAfterAMillisecond(ctx context.Context) error {
+	defer time.Sleep(500 * time.Microsecond)
+	return step(ctx, "winner", func(context.Context) error { time.Sleep(time.Millisecond); return nil })
+}
+
+func TestAReplayDecidesARaceAgainBeforeItsLoserStartsAStep(t *testing.T) {
+	for name, replay := range map[string]struct{ loser, winner, third time.Duration }{
+		"before the winner":           {winner: time.Microsecond},
+		"while the winner is ending":  {loser: time.Microsecond},
+		"while a third branch is due": {third: 700 * time.Millisecond},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withVirtualClock(t, func(t *testing.T) {
+				reads, runs := replay, 0
+				reads.loser, reads.winner, reads.third = time.Hour, 0, 0 // so the loser gets no record in the first execution
+				done := play(t, corvotest.Script{Retry: true}, func(ctx context.Context, _ *anyJob) error {
+					branches := []func(context.Context) error{
+						afterRead(reads.winner, winAfterAMillisecond),
+						afterRead(reads.loser, func(ctx context.Context) error {
+							return step(ctx, "loser", func(ctx context.Context) error { runs++; <-ctx.Done(); return ctx.Err() })
+						}),
+					}
+					if replay.third > 0 {
+						branches = append(branches, afterRead(reads.third, func(ctx context.Context) error {
+							return errors.Join(step(ctx, "third", succeed), afterRead(time.Hour, succeed)(ctx))
+						}))
+					}
+					if err := race(ctx, branches...); err != nil || reads == replay {
+						return errors.Join(err, step(ctx, "next", succeed))
+					}
+					reads = replay
+					return errors.New("the attempt fails after the race")
+				})
+				if done.Outcome != "complete" || runs > 0 || stateOf(done, "loser") != "cancelled" {
+					t.Fatalf("the loser's function ran %d times: %+v", runs, done)
+				}
+			})
+		})
+	}
+}
+
+func TestAStepThatIsCancelledWhileItWaitsForTheReplayIsRecordedBeforeTheNext(t *testing.T) {
+	withVirtualClock(t, func(t *testing.T) {
+		read := time.Hour
+		expectRun(t, play(t, corvotest.Script{Retry: true}, func(ctx context.Context, _ *anyJob) error {
+			err := race(ctx, winAfterAMillisecond, afterRead(read, func(ctx context.Context) error { return step(ctx, "loser", succeed) }))
+			if read == 0 {
+				return errors.Join(err, corvo.Sleep(ctx, "added", corvo.MaxWait))
+			}
+			read = 0
+			return errors.Join(err, step(ctx, "removed", succeed), errors.New("the attempt fails before a deploy"))
+		}), "suspend: winner=completed removed=completed loser=cancelled added=open")
+	})
+}

@@ -70,3 +70,19 @@ func TestAnUndoIsRetriedAfterAPanicAndCannotCallSteps(t *testing.T) {
 		t.Fatalf("%+v", done)
 	}
 }
+
+// A replay cancels the loser during its read, so a rollback could never collect the undo of a step that starts this late.
+func TestALoserStartsNoStepWithAnUndoOnceTheWinnerHasItsResult(t *testing.T) {
+	withVirtualClock(t, func(t *testing.T) {
+		done := play(t, corvotest.Script{}, func(ctx context.Context, _ *anyJob) error {
+			err := race(ctx, winAfterAMillisecond, afterRead(1200*time.Microsecond, func(ctx context.Context) error {
+				return step(ctx, "loser", func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }, liveUndo)
+			}))
+			return errors.Join(err, step(ctx, "next", succeed, liveUndo), errSoldOut)
+		}, corvo.WithMaxAttempts(1))
+		expectRun(t, done, "fail: winner=completed loser=cancelled next=completed ~rollback=completed next~undo=completed")
+		if !errors.Is(done.Err, errSoldOut) {
+			t.Fatal(done.Err)
+		}
+	})
+}
