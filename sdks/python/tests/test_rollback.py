@@ -89,3 +89,34 @@ async def test_an_undo_cannot_call_a_step() -> None:
 
 async def test_a_mock_of_a_job_has_async_steps() -> None:
     await MagicMock(spec=corvo.Job).step("a", receipt)
+
+
+@pytest.mark.parametrize("kind", ["step", "call_all"])
+async def test_a_loser_starts_no_step_with_an_undo_once_the_winner_has_its_result(kind: str) -> None:
+    """A replay cancels the loser during its read, so the rollback could never collect that undo."""
+    executions = iter(["first", "replay"])
+    undone: list[str] = []
+
+    async def handler(_: None, job: corvo.Job) -> None:
+        read, is_first = asyncio.Event(), next(executions) == "first"
+
+        async def win() -> None:
+            await job.step("winner", receipt, undo=lambda: undone.append("winner"))
+            if is_first:
+                read.set()
+
+        async def lose() -> None:
+            await read.wait()
+            if kind == "step":
+                await job.step("loser", receipt, undo=lambda: undone.append("loser"))
+            else:
+                await job.call_all("loser", "seats", [7], undo=lambda: undone.append("loser"))
+
+        tasks = [asyncio.create_task(win()), asyncio.create_task(lose())]
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+        tasks[1].cancel()
+        await job.step("next", receipt)
+        broken()
+
+    worked = await run(handler, max_attempts=1)
+    assert (worked.outcome, undone) == ("fail", ["winner"])

@@ -180,7 +180,7 @@ class Execution:
         fill(write, after_version=self._order.position)  # It may be cancelled before it gets its final position.
         function = _Function(step, write, caller)
         try:
-            await self._prepare([write], caller)
+            await self._prepare([write], caller, has_undo=bool(undo))
             if self._lease.is_stopping:  # The shutdown timeout could cut the function short.
                 await self.halt(self._stopping)
             is_announced = (
@@ -359,7 +359,7 @@ class Execution:
             if undo:
                 fill(write, undo_key=self.key_of(write.name))
         if new:
-            await self._prepare(new, caller)
+            await self._prepare(new, caller, has_undo=any(undos))
         for at, write in enumerate(new):
             self._journal.submit(write, further=len(new) - at - 1)
         names = [write.name for write in writes]
@@ -460,7 +460,7 @@ class Execution:
             while self.replay.patches:
                 self._report(self.replay.patches.pop(0))
 
-    async def _prepare(self, writes: Iterable[pb.StepWrite], caller: Caller) -> None:
+    async def _prepare(self, writes: Iterable[pb.StepWrite], caller: Caller, *, has_undo: bool = False) -> None:
         """Waits until new steps may start, and gives them the handler's position."""
         await self._wait_if_collecting(caller)
         await self._scheduler.park(caller)
@@ -471,14 +471,14 @@ class Execution:
             await self._await_reports()
             for write in writes:
                 fill(write, after_version=self._order.position)
-            await self._scheduler.catch_up(caller)
+            await self._scheduler.catch_up(caller, has_undo=has_undo)
             await self._await_reports()
         finally:
             self._starting -= 1
             self._review()
         await self._check_active()
         if caller in self._joins.abandoned:
-            await self._prepare(writes, caller)
+            await self._prepare(writes, caller, has_undo=has_undo)
 
     async def _await_reports(self) -> None:
         """Waits until the server knows which failures the handler has received and which steps it has cancelled."""
