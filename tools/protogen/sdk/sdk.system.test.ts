@@ -30,21 +30,20 @@ message SnoozeQueueResponse {
 test("a new method becomes a documented call in every SDK and in the conformance runner", () => {
   const folder = mkdtempSync(join(tmpdir(), "corvo-sdk-generator-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const path of ["proto", "buf.yaml", "buf.gen.sdks.yaml"])
-    cpSync(join(root, path), join(folder, path), { recursive: true });
+  for (const path of ["proto", "buf.yaml"]) cpSync(join(root, path), join(folder, path), { recursive: true });
   for (const path of ["node_modules", "tools"]) symlinkSync(join(root, path), join(folder, path));
   writeFileSync(join(folder, "proto/corvo/v1/snooze.proto"), newService);
   const env = { ...process.env, PATH: `${root}/node_modules/.bin:${process.env.PATH}` };
-  execFileSync("buf", ["generate", "--template", "buf.gen.sdks.yaml"], { cwd: folder, env });
+  execFileSync("buf", ["generate", "--template", "tools/protogen/buf.gen.sdks.yaml"], { cwd: folder, env });
 
   const expected = {
     "sdks/typescript/src/calls.gen.ts": [
       "async snoozeQueue(name: string, options: SnoozeQueueOptions = {}): Promise<number> {",
       'checkOptions("snoozeQueue", options, { ...changeOptionNames, lengthMs: true });',
     ],
-    "sdks/go/calls.gen.go": [
+    "sdks/go/admin/calls.gen.go": [
       "// SnoozeQueue snoozes a queue.",
-      "SnoozeQueue(ctx context.Context, name string, o SnoozeQueueOptions, options ...CallOption) (int64, error) {",
+      "SnoozeQueue(ctx context.Context, name string, o SnoozeQueueOptions, options ...corvo.CallOption) (int64, error) {",
       "// Length is the length of the snooze. The longest allowed duration is 24 hours.\n\tLength time.Duration",
     ],
     "sdks/python/src/corvo/calls_gen.py": [

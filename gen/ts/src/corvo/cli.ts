@@ -96,7 +96,7 @@ export const methods = {
     {"name":"final","kind":"bool","help":["Moves the job to the dead state even if it has attempts left.","Use this for errors that a retry cannot fix."]},
     {"name":"limits","kind":"object","repeated":true,"help":["Reports the attempt's real cost to the job's limits, or pauses their keys."]},
   ]},
-  step: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/step","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
+  commit: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/commit","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
     {"name":"agent_status","kind":"text","words":["done","continue","hold"],"help":["What should happen next to the job.","done, the default, completes the job, continue queues another iteration, and hold holds the job until a person approves it.","You cannot combine this flag with {keep}."]},
     {"name":"keep","kind":"bool","help":["Keeps the job running on this worker instead of acknowledging it.","Corvo saves the checkpoint, records the usage, enqueues the new jobs, and renews the lease for its original duration."]},

@@ -6,7 +6,7 @@
 // A command that a proto declares does not have to be listed: it is added at the end of its noun's commands.
 
 import { type AnyCommand, type CommandGroup, type CommandSpec, copy, isGroup, leaves } from "../core/command.js";
-import { ack, fail, release, step } from "./ack.js";
+import { ack, commit, fail, release } from "./ack.js";
 import { held, iterations, replay } from "./agents.js";
 import { approvalPolicyGroup } from "./approval-policies.js";
 import { auditLog } from "./audit.js";
@@ -113,7 +113,7 @@ const jobGroup: CommandGroup = {
     ...under("Approvals", [held, declared("job hold"), declared("job approve"), reject]),
     ...under("Workflows", [steps, waitingSteps, signal, declared("job delete-signals"), children, dependencies]),
     ...under("Agents", [iterations, replay]),
-    ...under("Act as a worker", [fetch, ack, fail, release, step]),
+    ...under("Act as a worker", [fetch, ack, fail, release, commit]),
   ],
 };
 
