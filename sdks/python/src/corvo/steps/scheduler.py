@@ -171,8 +171,8 @@ class Scheduler:
     async def catch_up(self, caller: Caller, *, has_undo: bool) -> None:
         """Lets the other branches replay their results before a step starts, which may already have lost a race.
 
-        A step with an undo also lets them react to a new result. If that result cancels the step's branch, the replay of
-        a rollback may cancel it earlier, and would then never reach the undo.
+        A step with an undo also lets them react to a new result. If that result cancels the step's branch, the replay
+        of a rollback may cancel it earlier, and would then never reach the undo.
         """
         if self.is_catching_up or (has_undo and self.is_reacting):
             await self.let_branches_run(caller)
