@@ -292,7 +292,7 @@ func TestSchedulesBudgetsWebhooksPolicies(t *testing.T) {
 	}
 	must(t, admin.New(client).Budgets.Delete(ctx, admin.QueueBudget(queue)))
 
-	hook, err := admin.New(client).Webhooks.Set(ctx, "https://example.com/hook", admin.WebhookOptions{GenerateSecret: true, Disabled: true})
+	hook, err := admin.New(client).Webhooks.Set(ctx, "https://example.com/hook", admin.WebhookOptions{GenerateSecret: true, Enabled: corvo.Ptr(false)})
 	if err != nil || hook.Secret == "" {
 		t.Fatal(hook, err)
 	}

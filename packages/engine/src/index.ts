@@ -7,7 +7,7 @@ export { damagedJobPrefix, type ValueRange, type ValueReader, ValueUnreadable } 
 export { type Reason, ReasonCode, type SlotsOf } from "./core/reasons.js";
 export { fenceFloorAt } from "./core/restored-fences.js";
 export { snapshotArchiveEnd } from "./core/snapshot/format.js";
-export { type EngineOptions, ProgramTooOld, type UndeliveredJob } from "./core/state.js";
+export type { EngineOptions, UndeliveredJob } from "./core/state.js";
 export type { ArchivePlace, SegmentUsage } from "./core/tables/archive.js";
 export { type CountRecord, histogramBoundsMs } from "./core/tables/counters.js";
 export { EventType, eventTypes } from "./core/tables/event-types.js";
@@ -64,5 +64,6 @@ export { joinedResponses, type Remainder } from "./lifecycle/partial-commands.js
 export type { JobBrief, JobRecord } from "./lifecycle/read-jobs.js";
 export type { MarkedJob, MeasuredQueue, QueueActivity, QueueRecord, WorkerRecord } from "./lifecycle/read-queues.js";
 export type { ParsedId } from "./lifecycle/reads.js";
+export { requestIdReused } from "./lifecycle/request-ids.js";
 export { suspendedFlag } from "./lifecycle/suspension.js";
 export { isQuery, type Reads } from "./reads.js";

@@ -1,7 +1,9 @@
 // Imports the jobs of a JSON export by enqueueing them again. All jobs are validated before the first is enqueued.
+
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { jobStateNames } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { PauseQueueRequestSchema, PauseQueuesRequestSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import {
   EnqueueBatchRequestSchema,
   EnqueueBatchResponseSchema,
@@ -9,6 +11,7 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
   commandFlags,
+  commandRule,
   isRefusal,
   limits,
   namespacePattern,
@@ -17,30 +20,33 @@ import {
   Verb,
   validateEnqueueBatch,
 } from "@corvo/protocol";
+import { assertFormat, OtherVersion } from "@corvo/protocol/formats";
 import type { Command } from "@corvo/replica";
-import { accessOf, type BudgetPart, restExtensions, Turn } from "@corvo/transport";
+import { accessOf, type BudgetPart, rejected, restExtensions, Turn } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import { assertCaller, type Caller, chosenNamespace } from "../rpc/admin-caller.js";
 import type { Shard } from "../shards/shard.js";
 import { toRpcError } from "../util/messages.js";
 import type { BackupDeps } from "./deps.js";
-import { FileValue, invalid } from "./import-file.js";
+import { FileValue, invalid, type JsonFields } from "./import-file.js";
 import { ImportPlan } from "./import-plan.js";
 import { ImportRequests, ImportWarnings, type JobRequest, payloadLimits } from "./import-request.js";
 
-/** Jobs and bytes of one log entry. */
+/** These two constants limit the number and the size of the jobs in one log entry. */
 const batchJobsMax = 500;
 const batchBytesMax = 1024 * 1024;
-/** Dependencies and steps of chains, which can have few bytes in the file. */
+/**
+ * Limits the dependencies and chain steps in one log entry, because a few bytes of the file can describe many of them.
+ */
 const batchPartsMax = 10_000;
-/** While an import waits for its rate limit, it checks its caller at these intervals. */
+/** While an import waits for its rate limit, it checks its caller's access at intervals between these two bounds. */
 const waitMsMin = 20;
 const waitMsMax = 1000;
 const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
-const fileFields = new Set(["namespace", "jobs", "queues", "meta"]);
-const metaFields = new Set(["incomplete"]);
-const queueSettings = new Set(["paused", "max_concurrency", "rate_limit"]);
+const fileFields = new Set(["namespace", "jobs", "queues", "paused_patterns", "meta"]);
+const metaFields = new Set(["incomplete", "format", "server_version"]);
+const queueFields = new Set(["name", "paused", "max_concurrency", "rate_limit"]);
 
 interface ImportQuery {
   namespace: string;
@@ -55,6 +61,13 @@ interface Imported {
   warnings: string[];
 }
 
+/** A queue or a pattern that is paused in the file. */
+interface Pause {
+  verb: typeof Verb.PAUSE_QUEUE | typeof Verb.PAUSE_QUEUES;
+  request: Uint8Array;
+  field: string;
+}
+
 /** The jobs of one command, with their places in the file. */
 interface Batch {
   jobs: JobRequest[];
@@ -65,10 +78,10 @@ interface Batch {
 }
 
 /**
- * Enqueues every job of a JSON backup anew, as Corvo does: pending, with a new ID. With `state`: only jobs that had one
- * of these states, scheduled jobs at their time. All jobs are checked before the first one is enqueued. The text is
- * read several times and job by job, so that others get their turn and only the relations take memory beside it.
- * `onEnqueued` is called after each batch: it stays if a later one is refused, or the caller leaves.
+ * Enqueues every job of a JSON export as a pending job with a new ID. With `state`, it imports only the jobs that had
+ * one of these states, and scheduled jobs keep their time. The file is read several times, one job at a time, so other
+ * requests run in between and only the jobs' relations take extra memory. `onEnqueued` is called after each batch. A
+ * batch stays enqueued even if a later one is rejected or the caller disconnects.
  */
 export async function importJobs(
   context: BackupDeps,
@@ -107,16 +120,39 @@ async function importFile(
       "namespace",
     );
   checkAccess(context, caller, namespace);
+  const meta = await file.given("meta")?.fields(metaFields);
+  assertReadable(meta);
   const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory, turn);
   const ofFile = new ImportWarnings();
-  if ((await file.given("meta")?.fields(metaFields))?.has("incomplete")) ofFile.add("incomplete", "meta");
-  for await (const queue of file.given("queues")?.items() ?? [])
-    if ([...(await queue.fields(queueSettings)).values()].some((value) => value.parsed()))
+  if (meta?.has("incomplete")) ofFile.add("incomplete", "meta");
+  for await (const queue of file.given("queues")?.items() ?? []) {
+    const fields = await queue.fields(queueFields);
+    if (fields.given("max_concurrency")?.parsed() || fields.given("rate_limit")?.parsed())
       ofFile.add("queue", queue.field);
+  }
   const run = new Import(context, caller, namespace, plan, turn);
   const checked = await run.check();
-  const done = query.validateOnly ? checked : await run.enqueue(onEnqueued);
+  for await (const pause of pausesIn(file)) {
+    await run.pause(pause, true);
+    ofFile.add("paused", pause.field);
+  }
+  const done = query.validateOnly ? checked : await run.enqueue(pausesIn(file), onEnqueued);
   return { ...done, warnings: [...done.warnings, ...ofFile.sentences()] };
+}
+
+async function* pausesIn(file: JsonFields): AsyncGenerator<Pause> {
+  for await (const queue of file.given("queues")?.items() ?? []) {
+    const fields = await queue.fields(queueFields);
+    if (fields.given("paused")?.parsed() !== true) continue;
+    const request = toBinary(PauseQueueRequestSchema, create(PauseQueueRequestSchema, { name: fields.string("name") }));
+    yield { verb: Verb.PAUSE_QUEUE, request, field: queue.field };
+  }
+  for await (const item of file.given("paused_patterns")?.items() ?? []) {
+    const pattern = item.parsed();
+    if (typeof pattern !== "string") throw item.wrong("must be a string");
+    const request = toBinary(PauseQueuesRequestSchema, create(PauseQueuesRequestSchema, { pattern }));
+    yield { verb: Verb.PAUSE_QUEUES, request, field: item.field };
+  }
 }
 
 /** Throws if the caller may not add jobs to the namespace now. Its key can change during a long import. */
@@ -128,6 +164,7 @@ function checkAccess(context: BackupDeps, caller: Caller, namespace: string): vo
     throw forbidden(`You only have access to the namespace ${who.namespace}.`);
 }
 
+/** Carries out an import plan in batches. `check` validates all of them, and `enqueue` then adds them. */
 class Import {
   constructor(
     private readonly context: BackupDeps,
@@ -146,14 +183,26 @@ class Import {
     });
   }
 
-  /** A namespace without a shard is empty, so any shard can check its jobs. */
+  /** Returns the namespace's shard. A namespace that has none yet is empty, so any shard can validate its jobs. */
   private get shard(): Shard {
     return this.context.shards[this.context.namespaces.shardOf(this.namespace) ?? 0];
   }
 
-  async enqueue(onEnqueued: () => void): Promise<Imported> {
+  /** Pauses a queue or a pattern, or only checks that it can. */
+  async pause({ verb, request, field }: Pause, isDryRun: boolean): Promise<void> {
+    assertCaller(this.context, this.caller, QueueService.method.pauseQueue);
+    const valid = commandRule(verb).validate(request, { payloadBytesMax: 0, rest: false });
+    if (isRefusal(valid)) throw invalid(`${field}: ${valid.message}`, field);
+    const command = this.command(verb, 0, valid.body);
+    const outcome = await (isDryRun ? this.shard.relay.dryRun(command) : this.shard.relay.call(command));
+    if (isRefusal(outcome)) throw toRpcError({ ...outcome, field, message: `${field}: ${outcome.message}` });
+  }
+
+  /** The pauses come first, because a worker could otherwise fetch a job that was meant to wait. */
+  async enqueue(pauses: AsyncIterable<Pause>, onEnqueued: () => void): Promise<Imported> {
     const error = await this.context.namespaces.place(this.namespace);
     if (error !== undefined) throw error;
+    for await (const pause of pauses) await this.pause(pause, false);
     const { replica, relay } = this.shard;
     return this.eachBatch(async (batch, warnings) => {
       checkAccess(this.context, this.caller, this.namespace);
@@ -172,7 +221,7 @@ class Import {
     }, true);
   }
 
-  /** Calls `take` with one batch after another. It returns the number of new jobs. */
+  /** Passes one batch after another to `take`, which returns the number of new jobs in it. */
   private async eachBatch(
     take: (batch: Batch, warnings: ImportWarnings) => Promise<number>,
     isLimited = false,
@@ -211,7 +260,10 @@ class Import {
     return { ...counts, namespace, warnings: warnings.sentences() };
   }
 
-  /** Each job counts as a call. A refusal would leave half of the file imported, so it waits while its caller does. */
+  /**
+   * Charges one job to the caller's rate limit. It waits instead of failing, because an error would leave half of the
+   * file imported.
+   */
   private async waitForRateLimit(): Promise<void> {
     const { context, caller } = this;
     if (!(caller.principal instanceof Principal)) return;
@@ -224,7 +276,7 @@ class Import {
     }
   }
 
-  /** Throws if the jobs are not valid. */
+  /** Builds the command that enqueues a batch, and throws if one of its jobs is invalid. */
   private commandOf(batch: Batch): Command {
     const { payloadBytesMax } = this.context.options;
     const body = toBinary(EnqueueBatchRequestSchema, create(EnqueueBatchRequestSchema, { jobs: batch.jobs }));
@@ -238,17 +290,12 @@ class Import {
       const { message, field = "jobs" } = inFile(valid, batch);
       throw invalid(message, field);
     }
+    return this.command(Verb.ENQUEUE_BATCH, commandFlags.imported, valid.body);
+  }
+
+  private command(verb: Command["verb"], flags: number, body: Uint8Array): Command {
     const namespace = this.namespace === defaultNamespace ? "" : this.namespace;
-    const { mayContinue } = this;
-    return {
-      verb: Verb.ENQUEUE_BATCH,
-      flags: commandFlags.imported,
-      namespace,
-      principal: "",
-      requestHash: undefined,
-      mayContinue,
-      body: valid.body,
-    };
+    return { verb, flags, namespace, principal: "", requestHash: undefined, mayContinue: this.mayContinue, body };
   }
 
   private readonly mayContinue = (): boolean => {
@@ -256,16 +303,25 @@ class Import {
       checkAccess(this.context, this.caller, this.namespace);
       return true;
     } catch {
-      return false; // the replica refuses the command
+      return false; // The replica then rejects the command.
     }
   };
 }
 
-/** Names a job by its place in the file, not in its batch. */
+/** Rewrites an error so that it names the job by its place in the file instead of its place in the batch. */
 function inFile(refusal: Refusal, { fields }: Batch): Refusal {
   const [, number, rest] = /^jobs\[(\d+)\](.*)/.exec(refusal.field ?? "") ?? [];
   const job = fields[Number(number)];
   if (job === undefined) return refusal;
   const message = refusal.message.replace(/^job \d+ /, "").replace(`jobs[${number}].`, "");
   return { ...refusal, field: job + rest, message: `${job}: ${message}` };
+}
+
+/** A file without a format was written by hand or by Corvo 0.3, and has format 1. */
+function assertReadable(meta: JsonFields | undefined): void {
+  try {
+    assertFormat("export", meta?.number("format") || 1, "the export", meta?.string("server_version"));
+  } catch (cause) {
+    throw cause instanceof OtherVersion ? rejected("UNSUPPORTED", cause.explanation, { field: "meta.format" }) : cause;
+  }
 }

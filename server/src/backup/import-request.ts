@@ -23,12 +23,12 @@ const interruptedReason =
   "a step may have been interrupted before the export, and would run again with a new key. Check that it has not taken effect";
 const sharedLimitReason =
   "the job shared a cost limit with a finished ancestor, and the import cannot keep their total. It could now spend that whole limit by itself";
-/** Stands for a new ID while the jobs are checked. */
-const idToCome = formatJobId(1, 1);
+/** This placeholder stands for a new job ID while the jobs are validated. */
+const placeholderId = formatJobId(1, 1);
 
 /**
- * The limits of an imported payload. A chain adds the result or the error of the step before to what its caller gave: one
- * level deeper, and an error with all of its bytes escaped.
+ * Returns the limits for an imported payload. They are higher than usual, because a chain adds the previous step's
+ * result or escaped error to the payload, which also nests it one level deeper.
  */
 export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number; payloadDepthMax: number } {
   const addedBytesMax = Math.max(limits.resultBytesMax, 6 * limits.errorBytesMax) + 1024;
@@ -36,7 +36,7 @@ export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number;
   return { payloadBytesMax, payloadDepthMax: limits.jsonDepthMax + 1 };
 }
 
-/** Makes the requests that add the jobs of a file. Documents stay the text that they are. */
+/** Builds the enqueue request for each job of a file. Payloads and other JSON documents keep their exact text. */
 export class ImportRequests {
   constructor(
     private readonly plan: ImportPlan,
@@ -46,7 +46,8 @@ export class ImportRequests {
 
   async of(job: FileJob): Promise<JobRequest> {
     const { fields, value } = job;
-    // A finished job has a reason if it still needs a decision. Exports of Corvo 0.3 can have the state without one.
+    // A finished job has a hold reason if it still needs a decision. In exports of Corvo 0.3, a held job may have no
+    // reason.
     const isHeld = job.state === "held" && !job.awaitsAnswer;
     const holdReason = fields.string("hold_reason", holdReasonBytesMax) || (isHeld ? "held" : "");
     if (holdReason !== "") this.warnings.add("held", value.field);
@@ -70,7 +71,7 @@ export class ImportRequests {
       importedHold,
       importedWorkflow: workflow && toBinary(ExportedWorkflowSchema, workflow),
       importedLineage: this.lineageOf(job),
-      // A finished job has given its key up, and must not take it from the one that holds it now.
+      // A finished job has released its keys, and must not take them from the job that has them now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
       idempotencyKey: job.isFinished ? "" : fields.string("idempotency_key"),
       agent: await this.agentOf(job),
@@ -107,7 +108,7 @@ export class ImportRequests {
   private parentOf(job: FileJob): string {
     const id = job.fields.string("parent_id");
     const parent = this.plan.find(job, id);
-    if (typeof parent !== "string") return parent.newId ?? idToCome;
+    if (typeof parent !== "string") return parent.newId ?? placeholderId;
     if (isJobIdText(id)) this.warnings.add(parent === "later" ? "laterParent" : "parent", job.value.field);
     return id;
   }
@@ -118,12 +119,15 @@ export class ImportRequests {
     if (lineage === undefined) return undefined;
     const ancestors = lineage.ancestors.map((id) => {
       const ancestor = this.plan.find(job, id);
-      return typeof ancestor === "string" ? id : (ancestor.newId ?? idToCome);
+      return typeof ancestor === "string" ? id : (ancestor.newId ?? placeholderId);
     });
     return toBinary(ExportedLineageSchema, { ...lineage, ancestors });
   }
 
-  /** Dependencies that were met are left out, unless they run again. */
+  /**
+   * Returns the IDs of a job's dependencies. Those that were already met are left out, unless they are imported and run
+   * again.
+   */
   private async dependenciesOf(job: FileJob): Promise<string[]> {
     const unmet = await job.unmetDependencies();
     const ids: string[] = [];
@@ -132,9 +136,9 @@ export class ImportRequests {
     if (given.size > limits.dependsOnMax) throw job.value.wrong(`has more than ${limits.dependsOnMax} dependencies`);
     for (const id of given) {
       const other = this.plan.find(job, id);
-      if (typeof other !== "string") ids.push(other.newId ?? idToCome);
+      if (typeof other !== "string") ids.push(other.newId ?? placeholderId);
       else if (other === "completed" || unmet?.has(id) === false) continue;
-      // Corvo v0.3 let jobs depend on texts that are no IDs. Here they would be refused, and the whole file with them.
+      // Corvo 0.3 let jobs depend on strings that are not job IDs. Keeping one would get the whole file rejected.
       else if (!isJobIdText(id)) kinds.add("noId");
       else {
         kinds.add(other === "later" ? "laterDependency" : "dependency");
@@ -145,7 +149,9 @@ export class ImportRequests {
     return ids;
   }
 
-  /** A chain gets a new ID: under its old one, this server may have it at another step. */
+  /**
+   * Returns a job's chain. The chain gets a new ID, because this server may have it at another step under the old ID.
+   */
   private async chainOf(job: FileJob): Promise<JobRequest> {
     const { fields, config, value } = job;
     const chainStep = fields.int32("chain_step");
@@ -248,10 +254,13 @@ const texts = {
     "depends on a job that has to wait for it, such as a later job of its sequence, so it will become dead unless this server has that job under its old ID",
   noId: "a dependency was dropped because it is not a valid job ID",
   incomplete: "follow-up jobs that were created during the export may be missing",
-  queue: "the queue's pause state, concurrency limit and rate limit were not imported",
+  queue: "the queue's concurrency limit and rate limit were not imported",
+  paused: "was paused in the export, so it is paused here too. Resume it to let its jobs run",
 };
 
-/** What an import did not take over as it is in the file. */
+/**
+ * Collects warnings about what an import has skipped or changed. It keeps the first place and a count for each kind.
+ */
 export class ImportWarnings {
   private readonly found = new Map<keyof typeof texts, { first: string; more: number }>();
 

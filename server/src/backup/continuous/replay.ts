@@ -1,6 +1,8 @@
 // Applies a shard's uploaded log to the engine of a restored base, and checks that it is one unbroken history.
+
 import { type Engine, InvariantBroken } from "@corvo/engine";
 import { EntryReader } from "@corvo/protocol";
+import { attributeVersion } from "@corvo/protocol/formats";
 import type { LoggedEntry } from "@corvo/storage";
 import { ObjectDamaged } from "./errors.js";
 import {
@@ -43,11 +45,12 @@ export function missingLog({ folder }: ShardHistory, first: number, last: number
   );
 }
 
+/** Replays the log objects that follow one base, up to a target time. */
 export class Replay {
   /** The moments that have been reached, beginning with the base. After a failure, the last one can still be restored. */
   reached: Moment[];
   hasStarted = false;
-  /** Damaged objects. They do no harm if other objects have the same entries. */
+  /** The damaged objects that the replay has met. They do no harm if other objects have the same entries. */
   readonly damage: ObjectDamaged[] = [];
   /** The digests of the entries that later objects repeat or follow, by index. */
   private readonly known = new Map<number, { digest: string; path: string }>();
@@ -60,13 +63,19 @@ export class Replay {
     private readonly objects: readonly LogObject[],
     /** The replay stops before the first entry after this time. */
     private readonly atMs: number,
-    /** The state at this index already belongs to that time, so the replay can do without damaged objects after it. */
+    /**
+     * The replay must reach this index. The state there is already valid for `atMs`, so later damaged objects do no
+     * harm.
+     */
     private readonly indexMin: number,
   ) {
     this.reached = [base];
   }
 
-  /** Awaits `afterObject` after each object. Throws `ObjectDamaged` or `ProgramTooOld`. */
+  /**
+   * Applies the objects to the engine, and awaits `afterObject` after each one. Throws `ObjectDamaged` or
+   * `OtherVersion`.
+   */
   async run(engine: Engine, afterObject: (bytes: number) => Promise<void>): Promise<void> {
     this.hasStarted = true;
     let count = 0;
@@ -82,7 +91,7 @@ export class Replay {
       if (object.first > this.indexMin && firstTimed && this.isTooLate(firstTimed)) return;
       this.compare(object, content, nextFirst);
       for (const entry of content.entries)
-        if (entry.index > engine.appliedIndex && !this.apply(engine, entry, object)) return;
+        if (entry.index > engine.appliedIndex && !this.apply(engine, entry, object, content)) return;
       if (object.index === engine.appliedIndex) {
         const { low, high } = content.stateHash ?? engine.stateHash;
         if (low !== engine.stateHash.low || high !== engine.stateHash.high)
@@ -98,15 +107,15 @@ export class Replay {
     return this.atMs !== Infinity && this.reader.read(data).logTimeMs > this.atMs;
   }
 
-  /** Returns false instead of applying an entry that is too late. */
-  private apply(engine: Engine, entry: LoggedEntry, { path }: LogObject): boolean {
+  /** Applies an entry. Returns false without applying it if the entry is later than the target time. */
+  private apply(engine: Engine, entry: LoggedEntry, { path }: LogObject, { writtenBy }: LogContent): boolean {
     try {
       if (!hasCommands(entry)) engine.skip(entry.index, entry.term);
       else if (this.isTooLate(entry)) return false;
       else engine.apply(entry.data, entry.index, entry.term);
       return true;
     } catch (cause) {
-      if (!(cause instanceof InvariantBroken)) throw cause;
+      if (!(cause instanceof InvariantBroken)) throw attributeVersion(cause, "the backup", writtenBy);
       throw new ObjectDamaged(path, `cannot be replayed: ${cause.message}`);
     }
   }

@@ -1,3 +1,6 @@
+// Turns the job IDs of a bulk request into a list of jobs, oldest first. A request can have hundreds of thousands of
+// IDs, so the work is done in steps that let other requests run.
+
 import type { BulkTaskRecord, Reads } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { bulkBlockJobs, parseJobId } from "@corvo/protocol";
@@ -6,7 +9,7 @@ import { type Call, Turn } from "@corvo/transport";
 import { whileWanted } from "../../rpc/long-requests.js";
 import { sortSteps } from "./sort-steps.js";
 
-/** Number of IDs that are read in one step. */
+/** Other work can run after this many IDs have been parsed. */
 const stepIds = 1_000;
 
 /** The jobs of a bulk action, oldest first. */
@@ -15,18 +18,18 @@ export interface Chosen {
   filter?: string;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
-  /** Number of IDs without a job. They are reported as not found. */
+  /** The number of IDs that belong to no job. They are reported as not found. */
   unknown: number;
   /** The jobs that the filter could not test, because their payloads are damaged. */
   damagedJobIds?: string[];
-  /** Their states in a preview. Undefined: jobs that have changed are not skipped. */
+  /** The state that each job had in the preview. If this is set, jobs that have changed since then are skipped. */
   states?: Uint8Array;
-  /** When that preview was made. */
+  /** The fencing token and the log index at the time of the preview. */
   since?: BulkTaskRecord["since"];
 }
 
-/** Sequence and creation time in an ID. A job has this ID only if its creation time is the same. */
-interface Named {
+/** The sequence number and the creation time that an ID encodes. A job has this ID only if both match. */
+interface ParsedId {
   seq: number;
   seq40: number;
   createdMs: number;
@@ -35,8 +38,7 @@ interface Named {
 const archived = new ArchivedJobReader();
 
 /**
- * The jobs with these IDs, of which there can be hundreds of thousands. Those that `reads` cannot see count as unknown.
- * Rejects if the caller disconnects.
+ * Returns the jobs with these IDs. Those that `reads` cannot see count as unknown. Rejects if the caller disconnects.
  */
 export async function chosenByIds(
   call: Call,
@@ -45,7 +47,7 @@ export async function chosenByIds(
   ids: readonly string[],
 ): Promise<Chosen> {
   const { asked, named } = await whileWanted(call, readIds(reads, ids));
-  const found = inOrder(named) ? named : await ofJobs(reads, archive, named);
+  const found = inOrder(named) ? named : await keepExisting(reads, archive, named);
   return {
     seqs: Float64Array.from(found, ({ seq }) => seq),
     times: Float64Array.from(found, ({ createdMs }) => createdMs),
@@ -53,34 +55,37 @@ export async function chosenByIds(
   };
 }
 
-/** Number of different IDs, and those that can belong to a job, oldest first. */
-function* readIds(reads: Reads, ids: readonly string[]): Generator<void, { asked: number; named: readonly Named[] }> {
+/** Parses the IDs. Returns the number of distinct IDs, and those that could belong to a job, oldest first. */
+function* readIds(
+  reads: Reads,
+  ids: readonly string[],
+): Generator<void, { asked: number; named: readonly ParsedId[] }> {
   const asked = new Set<string>();
-  const named: Named[] = [];
+  const named: ParsedId[] = [];
   for (const text of ids) {
     if (asked.has(text)) continue;
     asked.add(text);
     if (asked.size % stepIds === 0) yield;
     const id = parseJobId(text);
     const seq = id === undefined ? 0 : reads.seqOf(id);
-    if (id !== undefined && seq >= 1) named.push({ seq, ...id }); // lower numbers were never used by a job
+    if (id !== undefined && seq >= 1) named.push({ seq, ...id }); // No job has a lower number.
   }
   return { asked: asked.size, named: yield* sortSteps(named, (a, b) => a.seq - b.seq) };
 }
 
 /**
- * Creation times are ascending with the sequence. Otherwise at least one ID does not belong to a job, and only the jobs
- * show which one.
+ * Reports whether the creation times rise with the sequence numbers, as they do for real jobs. If not, at least one ID
+ * is invalid, and only reading the jobs shows which.
  */
-function inOrder(named: readonly Named[]): boolean {
+function inOrder(named: readonly ParsedId[]): boolean {
   return named.every(
     ({ seq, createdMs }, i) => i === 0 || (seq > named[i - 1].seq && createdMs >= named[i - 1].createdMs),
   );
 }
 
-/** Removes IDs whose time is not that of their job. */
-async function ofJobs(reads: Reads, archive: FinishedJobs, named: readonly Named[]): Promise<Named[]> {
-  const found: Named[] = [];
+/** Keeps only the IDs of jobs that exist and have the creation time that the ID encodes. */
+async function keepExisting(reads: Reads, archive: FinishedJobs, named: readonly ParsedId[]): Promise<ParsedId[]> {
+  const found: ParsedId[] = [];
   const turn = new Turn();
   for (let from = 0; from < named.length; from += bulkBlockJobs) {
     const some = named.slice(from, from + bulkBlockJobs);

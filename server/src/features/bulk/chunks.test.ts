@@ -1,3 +1,5 @@
+// Tests that a bulk action resends the jobs that the engine returns, and reads large records a few at a time.
+
 import { fromBinary } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { BulkChunkCommandReader, encodeBulkChunkDone } from "@corvo/gen/corvo/internal/v1/bulk_fast.js";
