@@ -12,6 +12,7 @@ describe.each(allLayouts)("$name", (layout) => {
   const create = (name: string, more = {}) => root.post("namespaces", { name, ...more });
   const inside = (name: string) => root.with({ "x-corvo-namespace": name });
   const leftovers: Record<string, (name: string) => Promise<unknown>> = {
+    budget: (name) => inside(name).post("budgets", { scope: "global", daily_usd: 5 }),
     key: (namespace) => root.post("auth/keys", { name: "old", namespace }),
     secret: (name) => inside(name).post("webhooks/callback-secret/set", { secret: "old" }),
     job: async (name) => inside(name).post(`jobs/${await inside(name).add("q")}/cancel`, {}),
@@ -32,11 +33,5 @@ describe.each(allLayouts)("$name", (layout) => {
     await root.delete("namespaces/gone");
     expect((await root.post("auth/keys", { name: "old", key, namespace: "gone", enabled: false })).status).toBe(200);
     expect((await root.get("namespaces")).text).not.toContain("gone");
-  });
-
-  it("the name of an unused namespace is free again", async () => {
-    await create("unused");
-    await root.delete("namespaces/unused");
-    expect((await create("unused")).status).toBe(201);
   });
 });

@@ -52,8 +52,7 @@ test("namespaces: limits are shown, set and cleared", async () => {
   await corvo("namespace rate-limit acme --read-rps 5 --read-burst 10");
   await corvo("namespace rate-limit acme --clear");
   expect(calls().slice(1)).toEqual([
-    "GET /api/v1/namespaces/acme/rate-limit",
-    'PUT /api/v1/namespaces/acme/rate-limit {"write_rps":100,"read_rps":5,"read_burst":10}',
+    'PUT /api/v1/namespaces/acme/rate-limit {"read_rps":5,"read_burst":10,"keep_others":true}',
     "PUT /api/v1/namespaces/acme/rate-limit",
   ]);
   expect((await corvo("namespace rate-limit acme --read-rps many")).code).toBe(2);

@@ -3,6 +3,7 @@ import { CorvoError, connect, defineJob, type JobContext, outcome, Worker, type 
 import { CuttingProxy } from "./testing/cutting-proxy.js";
 import { during, Events, gate } from "./testing/events.js";
 import { TestServer } from "./testing/server.js";
+import { sdkVersion } from "./transport-options.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
@@ -50,7 +51,7 @@ test("an idle worker is listed with what it says about itself", async () => {
     const listed = async () => (await client.workers()).find(({ id }) => id === "idle-one");
     await expect.poll(listed).toMatchObject({
       ...{ id: "idle-one", hostname: "far", queues: ["facts-a", "facts-b"], active: 0 },
-      ...{ sdk: "corvo-typescript", sdkVersion: "0.4.0", slots: 7 },
+      ...{ sdk: "corvo-typescript", sdkVersion, slots: 7 },
     });
     const first = (await listed())!;
     await expect.poll(async () => (await listed())!.lastHeartbeatAt > first.lastHeartbeatAt).toBe(true);

@@ -99,7 +99,6 @@ export const serverFlags: readonly ServerFlag[] = [
   },
   {
     name: "sqlite-mirror",
-    hidden: true,
     kind: "bool",
     default: "true",
     description: "Another name for --read-view.",
@@ -313,7 +312,6 @@ export const serverFlags: readonly ServerFlag[] = [
   ...clusterFlags,
   {
     name: "apply-multi-mode",
-    hidden: true,
     kind: "text",
     default: "grouped",
     description:

@@ -73,7 +73,7 @@ export const examples = {
     request: { jobs: { [jobId]: { progress: { percent: 40 }, fence: 42 } } },
     response: { jobs: { [jobId]: { status: "ok" } } },
   },
-  GetServerInfo: { response: { server_version: "0.4.0", api_version: "0.3.0" } },
+  GetServerInfo: { response: { server_version: "0.5.0", api_version: "0.3.0" } },
   GetJob: { response: job },
   BulkGetJobs: { request: { job_ids: [jobId, other] }, response: { jobs: [job] } },
   RetryJob: done("retried"),

@@ -183,7 +183,7 @@ function scheduleViolation(schedule: PutScheduleRequest, options: ValidationOpti
 
 /** A webhook with a misspelled event type would silently miss those events. */
 function unknownEventType(events: readonly string[]): Violation | undefined {
-  const known: readonly string[] = ["*", ...eventTypes];
+  const known: readonly string[] = ["*", ...eventTypes, "gap"];
   const at = events.findIndex((type) => !known.includes(type.trim().toLowerCase()));
   return at < 0 ? undefined : invalid(`events[${at}]`, quoted(events[at]), `Use one of: ${known.join(", ")}.`);
 }

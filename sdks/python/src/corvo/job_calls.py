@@ -124,7 +124,7 @@ class JobCalls(ClientBase):
             failures += 1
 
     async def server_version(self) -> str:
-        """Returns the server's version, for example `0.4.0`."""
+        """Returns the server's version, for example `0.5.0`."""
         return (await self.server_info()).server_version
 
     async def backup(self) -> AsyncIterator[bytes]:

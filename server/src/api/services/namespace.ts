@@ -75,19 +75,16 @@ function checkShard({ shards: { length } }: ClusterServiceDeps, shard: number | 
   throw invalid("shard", `Invalid shard ${shard}: ${remedy}.`, "VALIDATION_ERROR");
 }
 
-/** Throws if a new namespace would get the keys, jobs or secrets of a deleted one, which may have been another tenant's. */
-function checkNothingIsInherited({ guard: { directory }, shards }: ClusterServiceDeps, name: string): void {
+/**
+ * Throws if the name belongs to a deleted namespace, which may have been another tenant's. Even one without keys and
+ * queues leaves something behind, such as its audit log and the samples of its errors.
+ */
+function checkNothingIsInherited({ guard: { directory } }: ClusterServiceDeps, name: string): void {
   directory.refresh();
   if (!directory.wasDeleted(name)) return;
-  const hasData = shards.some(
-    ({ replica: { engine } }) =>
-      engine.memoryOf(name) > 0 ||
-      !engine.reads({ flags: 0, namespace: name }).eachQueue()[Symbol.iterator]().next().done,
-  );
-  if (!hasData && directory.countKeys(name) === 0) return;
   throw rejected(
     "ALREADY_EXISTS",
-    `The deleted namespace "${name}" still has API keys or data, which a new namespace of that name would inherit. Choose another name, or set "restore" to bring the namespace back for its former owner.`,
+    `The namespace "${name}" was deleted, and a new namespace of that name would inherit its API keys and data. Choose another name, or set "restore" to bring the namespace back for its former owner.`,
     { field: "name" },
   );
 }

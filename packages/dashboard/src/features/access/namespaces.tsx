@@ -106,7 +106,7 @@ export default function NamespacesPage() {
           </p>
           <p>
             To remove them too, first choose “Switch to namespace”, and delete its keys, schedules, webhooks and queues
-            there. While any of them remain, you cannot give this name to a new namespace.
+            there. You cannot give this name to another tenant afterwards.
           </p>
         </DestroyDialog>
       )}
