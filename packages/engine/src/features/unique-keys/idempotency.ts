@@ -6,6 +6,7 @@
 // see the keys that were taken outside its scope either.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { type Hold, UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { jobFlag } from "../../core/feature.js";
@@ -107,6 +108,11 @@ export function finishIdempotencyKey(s: State, row: number, r: EnqueueRequestRea
   if (lock === undefined) return;
   if (!isInFirstDay(s, lock)) table.remember(lock, s.logTimeMs, hasFailed);
   else if (hasFailed) table.update(lock, table.marks(lock) | Mark.failed);
+}
+
+/** Reports whether a job was undeleted from a backup that does not show if it has run, and nobody has approved it since. */
+export function mayHaveRun(holds: readonly Hold[]): boolean {
+  return holds.some(({ undeleteCause }) => undeleteCause === UndeleteCause.OUTDATED);
 }
 
 /** Handles the deletion of a job. If the job has started, its key lasts out its day, because a new job would repeat the work. */

@@ -5,7 +5,7 @@
 //
 // `idempotency.ts` has the rules for idempotency keys. Both kinds of key can identify a job in a request.
 
-import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
@@ -26,6 +26,7 @@ import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { tenantOf } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
+import { holdsIn, holdsOf } from "../../lifecycle/holds.js";
 import {
   dropIdempotencyKey,
   expireIdempotencyKey,
@@ -35,6 +36,7 @@ import {
   hasKeyInQueue,
   isHeld,
   lockOfIdempotencyKey,
+  mayHaveRun,
   retakeIdempotencyKey,
   takeIdempotencyKey,
   takenKeyRefusal,
@@ -83,8 +85,9 @@ export const uniqueKeys = defineFeature({
     },
     jobEnded(s, row, state) {
       if (s.jobs.hasFlag(row, hasIdempotencyKey)) {
+        const hasStarted = s.jobs.startedMs(row) !== 0 || (state === 0 && mayHaveRun(holdsOf(s, row)));
         const r = s.readRequest(row, request);
-        if (state === 0) dropIdempotencyKey(s, s.jobs.seq(row), r, s.queueOfJob(row), s.jobs.startedMs(row) !== 0);
+        if (state === 0) dropIdempotencyKey(s, s.jobs.seq(row), r, s.queueOfJob(row), hasStarted);
         else finishIdempotencyKey(s, row, r, state !== JobState.completed);
       }
       if (state !== JobState.completed || s.jobs.state(row) !== JobState.active) return;
@@ -117,7 +120,8 @@ export const uniqueKeys = defineFeature({
       const r = request.read(job.buf, job.requestStart, job.requestEnd);
       if (job.jobFlags & hasIdempotencyKey) {
         const last = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!;
-        dropIdempotencyKey(s, job.seq, r, last, job.startedMs !== 0 || r.hasEnding);
+        const holds = holdsIn(new JobDocumentReader().read(job.buf, job.documentStart, job.documentEnd));
+        dropIdempotencyKey(s, job.seq, r, last, job.startedMs !== 0 || r.hasEnding || mayHaveRun(holds));
       }
       const queue = originalQueue(s, job, r);
       const table = locks.of(s);
