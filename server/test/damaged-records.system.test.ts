@@ -158,6 +158,8 @@ test("erasure continues after a replay of the log has restored the record of a l
   await letErasureRun(server);
   expect((await server.rest.get(`jobs/${lost}`)).status).toBe(404);
   expect([0, 1].map((n) => findInArchive(server.dir, `<secret ${n}>`) !== undefined)).toEqual([false, true]);
+  expect(findInArchive(server.dir, "<lost>")).toBeUndefined();
+  expect((await archiveOf(server)).lost_records).toBeUndefined();
 });
 
 test("an erasure does not give up a record that is unreadable only for a short time", async () => {
@@ -171,6 +173,20 @@ test("an erasure does not give up a record that is unreadable only for a short t
   damageArchive(server.dir, "<job 1>");
   expect((await server.rest.get(`jobs/${kept}`)).json.reason).toBe("DATA_LOST");
   for (let second = 0; second < 12; second++) await server.advance(1000);
+  writeFileSync(path, readFileSync(path).fill("<", at, at + 1), { flag: "r+" });
+  await letErasureRun(server);
+  expect(await server.rest.job(kept)).toMatchObject({ state: "cancelled" });
+  expect(findInArchive(server.dir, "<secret 0>")).toBeUndefined();
+});
+
+test("deleting a lost job does not at once give up the other unreadable records of its file", async () => {
+  const server = await start();
+  const [deleted, , kept] = await addFinished(server.rest, 0, 1, 2, 3);
+  await backUp(server);
+  const { path, at } = findInArchive(server.dir, "<job 2>")!;
+  for (const text of ["<job 0>", "<job 2>"]) damageArchive(server.dir, text);
+  expect((await server.rest.call("DELETE", `jobs/${deleted}`)).status).toBe(200);
+  for (let second = 0; second < 3; second++) await server.advance(1000);
   writeFileSync(path, readFileSync(path).fill("<", at, at + 1), { flag: "r+" });
   await letErasureRun(server);
   expect(await server.rest.job(kept)).toMatchObject({ state: "cancelled" });
@@ -214,6 +230,10 @@ test("a retried parent does not wait for a child whose record is lost", async ()
   damageArchive(server.dir, "no stock");
   await rest.post(`jobs/${parent}/retry`);
   await rest.take("order");
+  for (let second = 0; second < 3; second++) await server.advance(1000);
+  // The record may still become readable, and the parent must not undo its work before that is ruled out.
+  expect((await rest.get(`jobs/${parent}/steps`)).json.steps).toMatchObject([{ state: "open" }]);
+  for (let second = 0; second < 4; second++) await server.advance(1000);
   await expect
     .poll(async () => (await rest.get(`jobs/${parent}/steps`)).json.steps)
     .toMatchObject([{ state: "failed", error: expect.stringContaining(`${child} is damaged`) }]);
@@ -226,6 +246,7 @@ test("an export leaves out and names a job that has died of a lost payload", asy
   await backUp(server);
   damageArchive(server.dir, "<large>");
   await backUp(server);
+  await server.advance(5000);
   await rest.post("fetch", { queues: ["q"] });
   await server.idle();
   expect(await rest.job(lost)).toMatchObject({ state: "dead" });
@@ -233,15 +254,19 @@ test("an export leaves out and names a job that has died of a lost payload", asy
   expect(server.lines).toContainEqual(expect.stringMatching(`the export leaves out a damaged job.*${lost}`));
 });
 
-test("one failed read of a large payload costs neither the job nor an attempt", async () => {
-  const server = await start();
+test("a large payload that is unreadable for half a minute costs neither the job nor an attempt", async () => {
+  const server = await start({ ...withoutSearch, "erase-within": "1h" });
   const { rest } = server;
   const payload = "<large>".repeat(500);
   const id = await rest.add("q", { payload });
   await backUp(server);
   const { path, at } = findInArchive(server.dir, "<large>")!;
   damageArchive(server.dir, "<large>");
-  expect((await rest.post("fetch", { queues: ["q"] })).status).toBe(204);
+  for (let round = 0; round < 6; round++) {
+    expect((await rest.get("queues/q")).json.dead).toBeFalsy();
+    expect((await rest.post("fetch", { queues: ["q"] })).status).toBe(204);
+    await server.advance(5000);
+  }
   writeFileSync(path, readFileSync(path).fill("<", at, at + 1), { flag: "r+" });
   await server.idle();
   await server.advance(2000);

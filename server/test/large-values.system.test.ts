@@ -98,6 +98,7 @@ test("a single node fails the job whose payload is damaged, and delivers the oth
     500,
     expect.stringContaining(`The payload of job ${ids[1]} is damaged on disk, and there is no intact copy`),
   ]);
+  await server.advance(60_000); // A job dies only when its payload has been unreadable for this long.
   const { jobs } = await rpc.worker.fetchBatch({ queues: ["q"], count: 10 });
   expect(jobs.map(({ payloadJson }) => JSON.parse(payloadJson))).toEqual([large("before"), large("after")]);
   expect((await rest.post("fetch", { queues: ["alone"] })).status).toBe(204);

@@ -38,6 +38,8 @@ interface Parts {
   /** Catches up with the leader, and resolves to undefined if that fails within the timeout. */
   readIndex: RaftNode["readIndex"];
   hasCaughtUp(): boolean;
+  /** Returns the longest time from a job's deletion until its data must be gone, or 0 if nothing is being erased. */
+  eraseWithinMs(): number;
   /** Called after a repair has replaced a segment's file. */
   onRewritten(): void;
 }
@@ -81,6 +83,10 @@ const tickMs = 1000;
 const retryMsMax = 30_000;
 /** A lost record is checked again this often, because its job can expire and its file can become readable again. */
 const lostRetryMs = 5 * 60_000;
+/** Unreadable bytes are kept for this long, or a quarter of `eraseWithinMs` if that is less, because a read error can pass. */
+const unreadableMsMax = 15 * 60_000;
+/** A job that needs a lost record fails after this time, or earlier if the unreadable bytes are no longer kept. */
+const jobWaitMsMax = 60_000;
 /** If finding the affected jobs takes longer than this, new damage is reported without them in the meantime. */
 const unpublishedMsMax = 2500;
 const readIndexMsMax = 5000;
@@ -143,6 +149,18 @@ export class ArchiveRepair {
     return this.isKnown(place) && this.known.get(place.segment)!.isLost;
   }
 
+  /** Reports whether a record has been lost for so long that a job which needs it should fail. */
+  staysLost(place: ArchivePlace): boolean {
+    return this.isLost(place) && this.msUntilGivenUp(this.known.get(place.segment)!.foundMs, jobWaitMsMax) === 0;
+  }
+
+  /** Reports whether a segment's damage is so new that it may be a passing read error, which a rewrite would make permanent. */
+  mayRecover(segment: number): boolean {
+    const damage = this.known.get(segment);
+    if (damage === undefined) return this.attempts.has(segment) || this.planned.has(segment);
+    return this.msUntilGivenUp(damage.foundMs) > 0;
+  }
+
   /** Yields the lost jobs that the archive cannot find, because the damage has hidden them from their segment's index. */
   *hiddenJobs(): Iterable<OwnedPlace> {
     for (const { content } of this.known.values()) yield* content?.hiddenJobs ?? [];
@@ -193,6 +211,19 @@ export class ArchiveRepair {
     return rangeAt(this.known.get(segment)?.ranges ?? [], offset) !== undefined;
   }
 
+  /** Returns the monotonic time at which the newest of a segment's damaged ranges was found, which is now if one is new. */
+  private foundMsOf({ segment, ranges }: KnownDamage): number | undefined {
+    const isOld = ranges.every((range) => this.isKnown(range));
+    return isOld ? this.known.get(segment)?.foundMs : this.parts.clock.monotonicMs();
+  }
+
+  /** Returns how much longer damage that was found at this time gets to go away by itself. */
+  private msUntilGivenUp(foundMs: number | undefined, waitMsMax = unreadableMsMax): number {
+    if (foundMs === undefined) return 0;
+    const waitMs = Math.min(waitMsMax, this.parts.eraseWithinMs() / 4);
+    return Math.max(0, foundMs + waitMs - this.parts.clock.monotonicMs());
+  }
+
   /** Schedules a check of the segment for the next tick. */
   private suspect(segment: number): void {
     this.planned.set(segment, { dueMs: 0, pauseMs: 0 });
@@ -226,7 +257,7 @@ export class ArchiveRepair {
       damage.problem = (cause as Error).message;
     }
     const isOld = damage.ranges.every((range) => this.isKnown(range));
-    damage.foundMs = isOld ? before?.foundMs : this.parts.clock.monotonicMs();
+    damage.foundMs = this.foundMsOf(damage);
     if (damage.ranges.length > 0) {
       const cancel = this.parts.clock.after(unpublishedMsMax, () => {
         if (isOld && before?.isLost) return;
@@ -244,7 +275,8 @@ export class ArchiveRepair {
     }
     this.known.set(segment, damage);
     const pauseMs = pauseAfter(damage, lastPauseMs);
-    this.planned.set(segment, { dueMs: this.parts.clock.monotonicMs() + pauseMs, pauseMs });
+    const waitMs = Math.min(pauseMs, this.msUntilGivenUp(damage.foundMs) || pauseMs);
+    this.planned.set(segment, { dueMs: this.parts.clock.monotonicMs() + waitMs, pauseMs });
     const summary = (one?: KnownDamage) =>
       `${one?.problem} ${one?.needed.map(({ offset }) => offset)} ${one?.jobs.length}`;
     if (summary(damage) !== summary(before)) this.options?.onUnrepaired?.(damage);
@@ -281,8 +313,8 @@ export class ArchiveRepair {
         await this.rewrite(segment, mergeRanges(left));
         this.countRepaired(damage, []);
       } else if (left.some(({ seq, isBlank }) => !isBlank && engine.wasDeleted(seq))) {
-        // Rewriting the segment erases the remains of the deleted job's damaged record.
-        await this.rewrite(segment, []);
+        // Rewriting the segment erases the remains of the deleted job's record, but also all other unreadable bytes.
+        if (this.msUntilGivenUp(this.foundMsOf(damage)) === 0) await this.rewrite(segment, []);
       }
     } else if (ranges.length === 0) {
       await this.rewrite(segment, []);

@@ -12,6 +12,7 @@ import { snapshotArchiveEnd } from "@corvo/engine";
 import { repeat } from "@corvo/protocol";
 import {
   ArchiveDamaged,
+  type ArchivedRecord,
   archiveRecordOverheadBytes,
   DiskFull,
   type RepairableArchive,
@@ -24,7 +25,7 @@ import { findInUse } from "./records-in-use.js";
 
 export interface CompactorParts extends HistoryParts {
   archive: RepairableArchive;
-  repair: Pick<ArchiveRepair, "damage">;
+  repair: Pick<ArchiveRepair, "damage" | "mayRecover">;
   /** Returns the current log time, in Unix milliseconds. */
   nowMs: () => number;
   diskPressure: () => boolean;
@@ -55,8 +56,6 @@ const quietMs = 10_000;
 const quietBytesMax = 1024 * 1024;
 /** A quiet node writes two new snapshots to free space only if that frees at least this much. */
 const shrinkBytesMin = 32 * 1024 * 1024;
-/** The longest time for which a segment with a newly lost record is not compacted, in case the read error goes away. */
-const unreadableMsMax = 15 * 60_000;
 
 /** The remaining steps of an erasure. */
 interface Erasure {
@@ -132,6 +131,11 @@ export class Compactor {
       const cancel = this.parts.clock.after(1000, resolve);
       void running.then(cancel).then(resolve);
     });
+  }
+
+  /** See `CompactorOptions`. It is undefined unless the compactor is running. */
+  get eraseWithinMs(): number | undefined {
+    return this.options?.eraseWithinMs;
   }
 
   get isIdle(): boolean {
@@ -258,16 +262,6 @@ export class Compactor {
     return this.parts.repair.damage.get(segment)?.ranges.at(-1)?.end === restOfSegment;
   }
 
-  /**
-   * Reports whether a segment's loss is so recent that it may be a transient read error, which compacting would make
-   * permanent.
-   */
-  private hasRecentLoss(segment: number): boolean {
-    const { isLost, foundMs = 0 } = this.parts.repair.damage.get(segment) ?? {};
-    const waitMs = Math.min(unreadableMsMax, (this.options?.eraseWithinMs ?? 0) / 4);
-    return isLost === true && this.parts.clock.monotonicMs() < foundMs + waitMs;
-  }
-
   private async compactSparseSegments(): Promise<void> {
     const { archive, replica, clock, diskPressure } = this.parts;
     const nowMs = clock.monotonicMs();
@@ -326,9 +320,9 @@ export class Compactor {
     const { archive, replica } = this.parts;
     await this.garbage.count(segment, this.assertRunning);
     const writtenOff = replica.engine.writtenOffJobs();
-    if (!this.mayHaveGarbage(segment) && !(await this.hasValuesOf(writtenOff, segment))) return true;
+    if (!this.mayHaveGarbage(segment) && !(await this.hasRemainsOf(writtenOff, segment))) return true;
     let isPinned = replica.engine.pinnedSegments.has(segment);
-    if (isPinned || this.hasRecentLoss(segment)) return false;
+    if (isPinned || this.parts.repair.mayRecover(segment)) return false;
     let remainingBytes = this.isTruncated(segment) ? Number.POSITIVE_INFINITY : archive.storedBytes(segment);
     await archive[method](segment, async (records) => {
       const inUse = (await findInUse(replica.engine, archive, records)).map((isInUse) => isInUse !== false);
@@ -345,18 +339,25 @@ export class Compactor {
       // Erasing cannot be undone, so the result is checked against the engine's own count of the bytes in use.
       if (remainingBytes < (replica.engine.usageOfSegment(segment)?.bytesMin ?? 0))
         throw new Error(`archive segment ${segment} was not compacted, because it would lose records that are in use`);
-      return inUse;
+      // A replay or a rejoin can have made such a job's own record readable again. A marker of damage keeps its size too.
+      return records.map((record, i) => (inUse[i] && this.isWrittenOff(record, writtenOff) ? "lost" : inUse[i]));
     });
     this.counters.compactions++;
     return !isPinned;
   }
 
-  /** Reports whether a sealed segment has a value of one of these jobs that has not been overwritten with zeros yet. */
-  private async hasValuesOf(jobs: ReadonlySet<number>, segment: number): Promise<boolean> {
+  private isWrittenOff({ isValue, seq, bytes, place }: ArchivedRecord, jobs: ReadonlySet<number>): boolean {
+    return !isValue && jobs.has(seq) && this.parts.replica.engine.isWrittenOff(bytes, place);
+  }
+
+  /** Reports whether a sealed segment has the record of one of these jobs, or a value that is not overwritten with zeros yet. */
+  private async hasRemainsOf(jobs: ReadonlySet<number>, segment: number): Promise<boolean> {
     if (jobs.size === 0) return false;
     for await (const items of this.parts.archive.readRange({ segment, offset: 0, end: restOfSegment }))
-      for (const item of items)
-        if ("place" in item && item.isValue && jobs.has(item.seq) && item.bytes.some((byte) => byte !== 0)) return true;
+      for (const item of items) {
+        if (!("place" in item) || !jobs.has(item.seq)) continue;
+        if (item.isValue ? item.bytes.some((byte) => byte !== 0) : this.isWrittenOff(item, jobs)) return true;
+      }
     return false;
   }
 

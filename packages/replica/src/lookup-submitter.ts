@@ -43,7 +43,7 @@ export class LookupSubmitter {
 
   constructor(
     private readonly engine: Engine,
-    private readonly finished: Pick<RepairingReader, "find" | "findEach" | "isLost">,
+    private readonly finished: Pick<RepairingReader, "find" | "findEach" | "staysLost">,
     private readonly host: Host,
   ) {}
 
@@ -170,9 +170,10 @@ export class LookupSubmitter {
     try {
       found = await this.finished.find(seq);
     } catch (cause) {
-      const worksWithoutRecord = command.verb === Verb.DELETE || command.verb === Verb.CONTINUE_CALL;
-      if (worksWithoutRecord && cause instanceof JobDamaged && cause.lostAt)
-        return lostJobCommand(command, cause.lostAt);
+      const lostAt = cause instanceof JobDamaged ? cause.lostAt : undefined;
+      // A parent may undo its work when its call fails, so that waits until a passing read error is ruled out.
+      const failsCall = command.verb === Verb.CONTINUE_CALL && lostAt && this.finished.staysLost(lostAt);
+      if (lostAt && (command.verb === Verb.DELETE || failsCall)) return lostJobCommand(command, lostAt);
       throw cause;
     }
     const others =

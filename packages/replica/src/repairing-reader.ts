@@ -54,6 +54,7 @@ export class RepairingReader implements ArchiveExport {
   readonly warm: RepairableArchive["warm"] = (values) => this.archive.warm(values);
   readonly hold: RepairableArchive["hold"] = () => this.archive.hold();
   readonly isLost: ArchiveRepair["isLost"] = (place) => this.repair.isLost(place);
+  readonly staysLost: ArchiveRepair["staysLost"] = (place) => this.repair.staysLost(place);
 
   /**
    * Finds a finished job. Throws `JobDamaged` if its record is unreadable, or if unrepaired damage could be hiding it.

@@ -13,10 +13,13 @@ import { internalCommand } from "./internal-commands.js";
 /** A job that could not be delivered is delayed by this much, so that it does not block the jobs behind it. */
 const retryDelayMs = 1000;
 
-type Losses = Pick<ArchiveRepair, "isLost">;
+type Losses = Pick<ArchiveRepair, "staysLost">;
 
 /** Returns the error for a request that needs an unreadable value. */
-export function unreadableRefusal({ jobId, field, place, cause }: ValueUnreadable, losses: Losses): Refusal {
+export function unreadableRefusal(
+  { jobId, field, place, cause }: ValueUnreadable,
+  losses: Pick<ArchiveRepair, "isLost">,
+): Refusal {
   const what = `The ${field} of job ${jobId}`;
   if (cause instanceof ArchiveDamaged) return damageRefusal(what, losses.isLost(place));
   return refuse("UNAVAILABLE", `${what} could not be read, or the job has just changed. Try again.`, {
@@ -26,11 +29,11 @@ export function unreadableRefusal({ jobId, field, place, cause }: ValueUnreadabl
 
 /**
  * Reports whether a value is permanently lost, as opposed to a read that failed for a transient reason such as a lack
- * of file descriptors. A value is lost if it is damaged on every node, or if it was erased although its job still needs
- * it. The latter happens only after a restore from copied snapshots, and then affects all nodes.
+ * of file descriptors. A value is lost if it stays damaged on every node, or if it was erased although its job still
+ * needs it. The latter happens only after a restore from copied snapshots, and then affects all nodes.
  */
 export function isValueLost({ cause, place }: ValueUnreadable, losses: Losses): boolean {
-  return cause === undefined || (cause instanceof ArchiveDamaged && losses.isLost(place));
+  return cause === undefined || (cause instanceof ArchiveDamaged && losses.staysLost(place));
 }
 
 /**

@@ -145,6 +145,20 @@ test("a record that is readable only at times is not taken for garbage", async (
   expect(await act(Verb.RETRY, ids[3])).toBe("ok");
 });
 
+test("an erasure waits for a record that is briefly unreadable while another node is down", async () => {
+  const { leader, followers, ids, act, wait } = await start({ eraseWithinMs: 40_000 });
+  followers[1].end("kill");
+  expect(await act(Verb.DELETE, ids[2])).toBe("ok");
+  await wait(18_000);
+  const { path, at } = locate(leader, "<job 3>")!;
+  for (const machine of [leader, followers[0]]) flip(machine, "<job 3>");
+  expect(await act(Verb.RETRY, ids[3])).toBe("UNAVAILABLE");
+  await wait(7000);
+  leader.disk.flipBit(path, at, 0);
+  await wait(15_000);
+  expect([locate(leader, "<job 2>"), await act(Verb.RETRY, ids[3])]).toEqual([undefined, "ok"]);
+});
+
 test("a job in a missing file is not reported as missing while a repair can still bring it back", async () => {
   const { cluster, world, leader, followers, ids, act } = await start();
   for (const machine of cluster.machines) await world.await(machine.stop());
@@ -208,4 +222,23 @@ test("a node that rejoins keeps the last intact copies, and erases those of dele
   const isRepaired = (one: Machine) => one.hasIntactArchive && !locate(one, "pending>") && locate(one, "<newest>");
   await cluster.until(() => [leader, other, next].every(isRepaired), "all archives are repaired and erased");
   expect(await act(Verb.RETRY, ids[3])).toBe("ok");
+});
+
+test("a node that rejoins erases its copy of a job that was deleted as lost", async () => {
+  const { cluster, world, leader, followers, ids, act, wait } = await start({ eraseWithinMs: 4000 });
+  const [former] = followers;
+  const { path, at } = locate(former, "<job 3>")!;
+  for (const machine of cluster.machines) flip(machine, "<job 3>");
+  expect(await act(Verb.DELETE, ids[3])).toBe("ok");
+  former.end("kill");
+  former.disk.flipBit(path, at, 0);
+  await wait(8000);
+  const next = cluster.add(former.name);
+  next.formerData = [former.disk];
+  next.contacts = leader.contacts;
+  expect(await world.await(leader.process!.nodes.rejoin(former.id, next.facts))).toBeUndefined();
+  await world.await(next.start());
+  await wait(20_000);
+  expect([locate(next, "job 3>"), locate(next, "<job 4>") !== undefined]).toEqual([undefined, true]);
+  next.engine!.checkInvariants();
 });

@@ -127,8 +127,11 @@ export type VisitRecord = (record: ArchivedRecord) => unknown;
 /** Receives the sequence of a job whose record is damaged. */
 export type VisitDamage = (seq: number, damage: ArchiveDamaged) => void;
 
-/** Decides for each record whether it is still in use. It may replace a record's `bytes` with others of the same length. */
-export type KeepRecords = (records: ArchivedRecord[]) => Promise<boolean[]>;
+/**
+ * Decides for each record whether it is still in use. It may replace a record's `bytes` with others of the same length.
+ * "lost" erases a record, but leaves a marker of damage instead of a gap.
+ */
+export type KeepRecords = (records: ArchivedRecord[]) => Promise<(boolean | "lost")[]>;
 
 /** Says where an archive's files are on its disk, and to which cluster and shard they belong. */
 export interface ArchiveLocation {

@@ -70,7 +70,7 @@ export async function appendItems(copy: ArchiveTail, batches: Batches, write?: W
   if (copy.end < erasedTo) copy.skipTo(erasedTo);
 }
 
-/** Turns the records that `keep` does not want into gaps. */
+/** Turns the records that `keep` does not want into gaps or markers. */
 export async function* onlyKept(batches: Batches, keep: KeepRecords): Batches {
   for await (const items of batches) {
     const records = items.filter((item): item is ArchivedRecord => "place" in item);
@@ -79,8 +79,11 @@ export async function* onlyKept(batches: Batches, keep: KeepRecords): Batches {
       throw new Error(`internal error: a compaction got ${kept.length} decisions for ${records.length} records`);
     let next = 0;
     yield items.map((item) => {
-      if ("skipTo" in item || kept[next++]) return item;
-      return { skipTo: { ...item.place, offset: item.place.offset + recordHeaderBytes + item.bytes.length } };
+      if ("skipTo" in item) return item;
+      const decision = kept[next++];
+      if (decision === true) return item;
+      const skipTo = { ...item.place, offset: item.place.offset + recordHeaderBytes + item.bytes.length };
+      return decision === "lost" ? { skipTo, lost: { seq: item.seq, isValue: item.isValue } } : { skipTo };
     });
   }
 }
