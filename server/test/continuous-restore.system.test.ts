@@ -1,12 +1,12 @@
 // Restores from a bucket in memory, whose objects are intact, damaged or missing.
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
 import { Bucket } from "../src/backup/continuous/bucket.js";
 import { examineBackupFile } from "../src/index.js";
 import { addAndUpload, dayMs, TestBucket } from "./backup-bucket.js";
 import { cleanUpFromHere } from "./clean-up.js";
-import { damageArchive } from "./damage-archive.js";
+import { damageArchive, findInArchive } from "./damage-archive.js";
 import { AdminRest, fillEverything } from "./everything.js";
 import { temporaryDirectory } from "./harness.js";
 import { complete } from "./sharded.js";
@@ -154,6 +154,27 @@ test("a payload that the server's disk has damaged comes back from the log, or e
   const { warnings, ...restored } = await bucket.restore();
   expect(restored).toMatchObject({ liveJobs: 2, damagedRecords: 1 });
   expect(warnings.join()).toContain("damaged on the server's disk");
+});
+
+test("a base that lacks a damaged record is written again once that record is intact", async () => {
+  const bucket = new TestBucket();
+  const server = await bucket.serve();
+  const payload = "will be damaged".repeat(100);
+  await addAndUpload(server, 1, payload);
+  await server.rest.get("admin/backup?format=archive");
+  const { path, at } = findInArchive(server.dir, payload)!;
+  damageArchive(server.dir, payload);
+  await server.advance(dayMs);
+  const waitForBases = async (): Promise<string[]> => {
+    for (let i = 0; i < 3; i++) await server.advance(600_000);
+    return bucket.paths("/bases/");
+  };
+  const bases = await waitForBases();
+  expect(bases).toHaveLength(2);
+  writeFileSync(path, readFileSync(path).fill("w", at, at + 1), { flag: "r+" });
+  expect(await waitForBases()).toHaveLength(3);
+  await bucket.delete(bases[0]);
+  expect(await bucket.restore()).toMatchObject({ liveJobs: 1, damagedRecords: 0 });
 });
 
 test("overlapping objects are accepted, unless they come from a cloned data directory", async () => {

@@ -7,9 +7,10 @@ import { recoverCluster } from "../src/index.js";
 import { addAndUpload, backupStatus, dayMs, TestBucket } from "./backup-bucket.js";
 import { cleanUpFromHere, cleanUps } from "./clean-up.js";
 import { isInLog } from "./damage-archive.js";
-import { temporaryDirectory } from "./harness.js";
+import { serve, temporaryDirectory } from "./harness.js";
 import { Receiver } from "./receiver.js";
 import { complete } from "./sharded.js";
+import { withoutSearch } from "./small-files.js";
 
 beforeEach(cleanUpFromHere);
 
@@ -99,6 +100,43 @@ test.each(["1", "2"])("a recovery or restore that is behind its source does not 
   expect(crashed.paths("timelines/")).toHaveLength(1);
   for (const { dir } of [first, past])
     expect(await backupStatus(await bucket.copy().serve(flags, { dir }))).toMatchObject({ timeline: 2 });
+});
+
+test("a restore or recovery needs the bucket only for its first start, and a further recovery does not skip that", async () => {
+  const bucket = new TestBucket();
+  const first = await bucket.serve();
+  const [early, recovered] = [await bucket.restore(), await bucket.restore()];
+  await addAndUpload(first);
+  await first.stop();
+  const current = await bucket.restore();
+  await (await serve(withoutSearch, recovered.dir)).stop();
+  await recoverCluster(recovered.dir);
+  const start = ({ dir }: { dir: string }) => bucket.serve({}, { dir }).then((server) => server.stop());
+  await expect
+    .soft(
+      bucket
+        .copy()
+        .serve({}, { dir: recovered.dir })
+        .then(() => {}),
+    )
+    .rejects.toThrow("a node that was behind");
+
+  bucket.failing = /./;
+  for (const restored of [early, current]) await expect(start(restored)).rejects.toThrow("must first check");
+  bucket.failing = undefined;
+  await start(current);
+  bucket.failing = /./;
+  await start(current);
+});
+
+test("a trial restore with a shorter retention does not delete the history of a server that still runs", async () => {
+  const bucket = new TestBucket();
+  const live = await bucket.serve();
+  const atMs = bucket.clock.nowMs();
+  for (const ms of [dayMs, dayMs, 1000, 1000]) await live.advance(ms);
+  const trial = await bucket.serve({ "backup-retention": "1h" }, { dir: (await bucket.restore()).dir });
+  for (const ms of [1000, 15_000, 3_600_000]) await trial.advance(ms);
+  expect(await bucket.restore({ atMs, timeline: 1 })).toMatchObject({ timeMs: atMs });
 });
 
 test("a directory whose timeline has expired does not become the newest timeline", async () => {

@@ -18,6 +18,7 @@ import { noteUsedKeys } from "../auth/key-use.js";
 import { ContinuousBackup } from "../backup/continuous/continuous-backup.js";
 import { prepareEmptyDirectory } from "../backup/continuous/empty-directory.js";
 import { BackupError } from "../backup/continuous/errors.js";
+import { checkSourceAtStart } from "../backup/continuous/source.js";
 import { restoreCopiedSnapshots } from "../backup/copied-snapshots.js";
 import { applyPendingRestore, staging } from "../backup/restore.js";
 import { mayHavePeers, prepareRejoin, startsAlone } from "../cluster/bootstrap.js";
@@ -200,6 +201,7 @@ export async function startServer(
         "--inspect cannot open a cluster's node",
         "restore a backup into a new directory, and inspect that without cluster flags",
       );
+    if (options.backup) await checkSourceAtStart(options, options.backup, signal);
     if (isMember) port ??= await openPort(options, log);
     const startup =
       port && isMember ? closers.add(respondWhileStarting(port, options, log, await startsAlone(options))) : undefined;

@@ -23,7 +23,7 @@ import { nodeRandom } from "../util/random.js";
 import { serverVersion } from "../util/version.js";
 import { applyPendingRestore, previousData, RestoreRejected, staging, writeSynced } from "./restore.js";
 import { openFresh, together } from "./restore-parts.js";
-import { noteSource } from "./source-file.js";
+import { noteSource, readSource } from "./source-file.js";
 
 /** What `recoverCluster` has saved. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
@@ -82,7 +82,7 @@ export async function recoverCluster(
     await assertDirectoryVersion(root, engineLevel);
     await rm(join(root, staging), { recursive: true, force: true });
     await mkdir(join(root, staging));
-    const { meta: _, ...found } = await copyStates(dirs, join(root, staging, "data")).catch(async (cause) => {
+    const { meta: _, ...found } = await copyStates(root, dirs, join(root, staging, "data")).catch(async (cause) => {
       await rm(join(root, staging), { recursive: true, force: true });
       throw new RecoveryFailed(root, cause);
     });
@@ -111,6 +111,7 @@ function assertNoPendingData(root: string): void {
 
 /** Replays the logs of all shards, and writes their states to a new data directory like a restored backup. */
 async function copyStates(
+  root: string,
   dirs: readonly string[],
   target: string,
 ): Promise<RestoredBackup & Pick<RecoveredCluster, "term" | "index">> {
@@ -137,7 +138,7 @@ async function copyStates(
       copies.push(await restoreBackup({ ...contentOf(stores, engines[shard]), place }, open, fenceFloor));
     }
     if (dirs.length > 1) await noteShards(target, dirs.length);
-    await noteSource(target, copies);
+    await noteSource(target, copies, await readSource(root));
     const ends = opened.map(({ log }) => log.found);
     const term = Math.max(...ends.map(({ lastTerm }) => lastTerm));
     return { ...together(copies), term, index: ends.reduce((sum, { lastIndex }) => sum + lastIndex, 0) };

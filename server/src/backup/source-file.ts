@@ -1,11 +1,12 @@
 // Records in a recovered or restored data directory how much of the old cluster's log it has. `continuous/source.ts` checks that.
+// The file exists until the new cluster has its own timeline in the continuous backup.
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { RestoredBackup } from "@corvo/replica";
 import { replaceFile } from "../util/files.js";
 
-const fileName = "source.json";
+export const sourceFileName = "source.json";
 
 interface Source {
   clusterId: string;
@@ -13,12 +14,17 @@ interface Source {
   ends: { index: number; term: number }[];
 }
 
-export function noteSource(root: string, shards: readonly RestoredBackup[]): Promise<void> {
+/** `earlier` is the source of the directory that is being recovered. It still applies, because that cluster has no timeline. */
+export function noteSource(root: string, shards: readonly RestoredBackup[], earlier?: Source): Promise<void> {
   const ends = shards.map(({ meta: { index, term } }) => ({ index, term }));
-  return replaceFile(root, fileName, JSON.stringify({ clusterId: shards[0].meta.clusterId, ends } satisfies Source));
+  return replaceFile(root, sourceFileName, JSON.stringify(earlier ?? { clusterId: shards[0].meta.clusterId, ends }));
+}
+
+export function forgetSource(root: string): Promise<void> {
+  return rm(join(root, sourceFileName), { force: true });
 }
 
 export async function readSource(root: string): Promise<Source | undefined> {
-  const path = join(root, fileName);
+  const path = join(root, sourceFileName);
   return existsSync(path) ? JSON.parse(await readFile(path, "utf8")) : undefined;
 }

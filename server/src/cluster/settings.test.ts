@@ -32,7 +32,16 @@ test("every node uses the longest periods, the largest size limit and the earlie
       "retention-cancelled": 5000,
       "retention-max-bytes": 2_000_000,
       "erase-within": 9000,
+      "backup-retention": 7 * 86_400_000,
     });
+});
+
+test("a different retention of the continuous backup is reported, and the longest applies", () => {
+  const backup = { "backup-url": "s3://acme", "backup-key": "ab".repeat(32) };
+  for (const node of cluster(backup, { ...backup, "backup-retention": "30d" }))
+    expect(settingDifferences(node)).toEqual([
+      { flag: "backup-retention", values: { n0: "7d", n1: "30d" }, effective: "30d" },
+    ]);
 });
 
 test("a size limit applies only if all nodes have one", () => {

@@ -54,6 +54,7 @@ export function deletionSettings(deps: SettingsDeps) {
     "retention-cancelled": longest("cancelled"),
     "retention-max-bytes": sizeLimits.includes(0) ? 0 : Math.max(...sizeLimits),
     "erase-within": Math.min(...all.map((flags) => Number(flags["erase-within"]))),
+    "backup-retention": Math.max(...all.map((flags) => Number(flags["backup-retention"] ?? 0))),
   };
 }
 

@@ -41,7 +41,8 @@ export const backupFlags: readonly ServerFlag[] = [
     kind: "duration",
     default: "7d",
     min: 60_000,
-    description: "How far back the continuous backup can restore. Older objects are deleted from the bucket.",
+    description:
+      "How far back the continuous backup can restore. Older objects are deleted from the bucket. A cluster uses the longest period of any node.",
   },
   {
     name: "restore-if-empty",
@@ -73,7 +74,6 @@ export interface BucketOptions {
 
 export interface BackupOptions extends BucketOptions {
   intervalMs: number;
-  retentionMs: number;
   restoresIfEmpty: boolean;
   /** The size at which the log and the bases are cut into objects. There is no flag for this field or the next. */
   objectBytes: number;
@@ -99,7 +99,6 @@ export function resolveBackup(values: Values, env: Environment): BackupOptions |
   return {
     ...resolveBucket(values, env),
     intervalMs: Number(values["backup-interval"]),
-    retentionMs: Number(values["backup-retention"]),
     restoresIfEmpty: values["restore-if-empty"] === "true",
     objectBytes: 16 * 1024 ** 2,
     baseLogBytesMin: 256 * 1024 ** 2,

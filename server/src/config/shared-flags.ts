@@ -8,7 +8,7 @@ export type SharedFlags = Readonly<Record<string, string>>;
 
 const names = `
   retention retention-completed retention-dead retention-cancelled retention-max-bytes retention-interval erase-within
-  durable read-view sqlite-mirror max-memory max-payload-size strict-requests events-kept no-compression
+  backup-retention durable read-view sqlite-mirror max-memory max-payload-size strict-requests events-kept no-compression
   webhook-allow-private webhook-timeout raft-election-timeout insecure-open cors-origins trusted-proxies
   rate-limit-enabled rate-limit-read-rps rate-limit-read-burst rate-limit-write-rps rate-limit-write-burst
   oidc-issuer-url oidc-client-id oidc-cli-client-id oidc-audiences oidc-scopes oidc-group-claim oidc-group-roles

@@ -5,10 +5,12 @@ import { create } from "@bufbuild/protobuf";
 import { type ContinuousBackupStatus, ContinuousBackupStatusSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { refuse, repeat, sleep } from "@corvo/protocol";
 import { OtherVersion } from "@corvo/protocol/formats";
+import { deletionSettings } from "../../cluster/settings.js";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { NodeDeps } from "../../shards/deps.js";
 import type { BackgroundWork } from "../../util/idle.js";
 import { durationText } from "../../util/times.js";
+import { forgetSource } from "../source-file.js";
 import { Bucket } from "./bucket.js";
 import { BackupError, HistoryDiffers } from "./errors.js";
 import { pruneEarlier } from "./retention.js";
@@ -68,7 +70,7 @@ export class ContinuousBackup implements BackgroundWork {
     const onBase = () => reports.noteBackup(clock.nowMs());
     this.uploaders = node.shards.map((shard) => {
       const history = async () => historyOf(this.bucket, await this.currentClaim(), shard.number);
-      return new Uploader({ shard, options, clock, history, onBase });
+      return new Uploader({ shard, options, clock, history, onBase, retentionMs: () => this.retentionMs });
     });
     reports.continuousBackup = () => this.status();
   }
@@ -144,6 +146,10 @@ export class ContinuousBackup implements BackgroundWork {
     return !this.node.membership?.hasPeers;
   }
 
+  private get retentionMs(): number {
+    return deletionSettings(this.node)["backup-retention"];
+  }
+
   private poll(): void {
     if (this.replaced !== undefined) return;
     const differs = this.uploaders.map(({ log }) => log.error).find((error) => error instanceof HistoryDiffers);
@@ -215,6 +221,7 @@ export class ContinuousBackup implements BackgroundWork {
         isStarting: this.isStarting,
       });
     }
+    await forgetSource(this.node.options.dataDir);
     // A failed test write is ignored, because the bucket may be full, and retention needs the claim to make room.
     if (!(await bucket.hasConditionalWrites().catch(() => true)))
       log.warn("the backup's bucket ignores conditional writes, so --restore-if-empty cannot restore from it");
@@ -260,7 +267,7 @@ export class ContinuousBackup implements BackgroundWork {
   private async pruneTimelines(): Promise<void> {
     const { all, own } = await this.readOwn();
     try {
-      if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.options.retentionMs);
+      if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.retentionMs);
     } finally {
       // The claim never expires, so it is encrypted again in case the key has been rotated.
       const claim = await this.currentClaim();

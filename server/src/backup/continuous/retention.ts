@@ -1,7 +1,7 @@
 // Deletes the objects that no restore within the retention period needs. Manifests go first, so an interrupted deletion never
 // leaves a base that looks complete and is not.
 import { type Base, type ShardHistory, sortable } from "./history.js";
-import { claimPath, overlap, type Timeline } from "./timelines.js";
+import { claimPath, overlap, silenceMs, type Timeline } from "./timelines.js";
 
 export const dayMs = 86_400_000;
 
@@ -53,8 +53,10 @@ export async function pruneEarlier(
   const bases = await Promise.all(own.shards.map(completeBases));
   for (const other of others) {
     const replacesOther = ({ timeMs }: Base): boolean => other.writtenMs <= timeMs && timeMs <= startMs;
+    // A server that still runs applies its own retention, and needs some time to show that it has outlived the claim.
+    const hasEnded = !overlap(own, other) && (other.isStopped || nowMs >= own.claim.createdMs + silenceMs);
     if (bases.every((ofShard) => ofShard.some(replacesOther))) await deleteTimeline(other);
-    else if (!overlap(own, other)) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);
+    else if (hasEnded) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);
   }
 }
 

@@ -1,9 +1,40 @@
 // A recovery, or a restore of the latest state, is meant to continue where another cluster has ended. Its data directory notes
 // how much of that cluster's log it has, so that it cannot become the newest timeline while the bucket has later changes.
-import { readSource } from "../source-file.js";
-import { HistoryDiffers, ignoreDamage } from "./errors.js";
+import { join } from "node:path";
+import type { BackupOptions } from "../../config/backup-flags.js";
+import type { ServerOptions } from "../../config/options.js";
+import { readSource, sourceFileName } from "../source-file.js";
+import { Bucket } from "./bucket.js";
+import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
 import { decodeLog } from "./history.js";
-import type { Timeline } from "./timelines.js";
+import { readTimelines, type Timeline } from "./timelines.js";
+
+/**
+ * Throws `BackupError` unless the bucket confirms that a recovered or restored directory has all of its source's changes. Call it
+ * before the node accepts requests or other nodes, because a node that joins does not know the source.
+ */
+export async function checkSourceAtStart(
+  { dataDir, clock }: ServerOptions,
+  backup: BackupOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  if ((await readSource(dataDir)) === undefined) return;
+  const bucket = new Bucket(backup, clock);
+  const close = (): void => bucket.close();
+  signal.addEventListener("abort", close);
+  try {
+    await assertContinuesSource(dataDir, await readTimelines(bucket));
+  } catch (cause) {
+    if (!(cause instanceof BackupError) || cause instanceof HistoryDiffers) throw cause;
+    throw new BackupError(
+      `a restored or recovered server must first check that its backup has no later changes: ${cause.message}`,
+      `${cause.hint}; to start anyway, and possibly repeat finished jobs, delete ${join(dataDir, sourceFileName)}`,
+    );
+  } finally {
+    signal.removeEventListener("abort", close);
+    close();
+  }
+}
 
 /** Throws `HistoryDiffers` if the timeline from which this data directory came has entries that the directory lacks. */
 export async function assertContinuesSource(root: string, timelines: readonly Timeline[]): Promise<void> {

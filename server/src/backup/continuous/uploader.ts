@@ -37,6 +37,8 @@ interface Position {
   /** After a gap in the uploaded log, nothing newer can be restored until there is a base with at least this index. */
   needsBaseFrom?: number;
   base?: Base;
+  /** The number of damaged ranges that this node knew of after writing `base`. It is undefined if it has only found that base. */
+  damageAtBase?: number;
   /** The size of the log since `base`. */
   logBytes: number;
 }
@@ -48,10 +50,14 @@ export interface UploaderDeps {
   /** Resolves to the shard's history. Rejects if this server must not write to it. */
   history(): Promise<ShardHistory>;
   onBase(): Promise<void>;
+  /** Returns the longest `--backup-retention` of any node. */
+  retentionMs(): number;
 }
 
 /** A base whose time is further in the future was written with a wrong clock, so its age is unknown. */
 const clockSkewMsMax = 60_000;
+/** A base that lacks repaired records is replaced at this age, so that a failing disk does not cause one base after another. */
+const damagedBaseMs = 600_000;
 
 export const upkeepPauses = { afterSuccessMs: 3_600_000, afterFailureMsMax: 600_000 };
 
@@ -137,6 +143,10 @@ export class Uploader {
     return Math.ceil(Math.max((shard.membership?.clock ?? clock).nowMs(), shard.replica.engine.logTimeMs));
   }
 
+  private get knownDamage(): number {
+    return [...this.deps.shard.repair.damage.values()].reduce((sum, { ranges }) => sum + ranges.length, 0);
+  }
+
   private get isStatusDue(): boolean {
     return this.deps.clock.monotonicMs() >= this.statusDueMs;
   }
@@ -170,7 +180,8 @@ export class Uploader {
     const { base, logBytes } = position;
     const isLong = logBytes > Math.max(options.baseLogBytesMin, (base?.parts ?? 0) * options.objectBytes);
     const ageMs = this.nowMs() - (base?.timeMs ?? 0);
-    if (this.needsBase || isLong || ageMs >= dayMs || ageMs < -clockSkewMsMax) this.base.poll();
+    const isRepaired = ageMs >= damagedBaseMs && !!base?.damaged && this.knownDamage < (position.damageAtBase || 1);
+    if (this.needsBase || isLong || isRepaired || ageMs >= dayMs || ageMs < -clockSkewMsMax) this.base.poll();
     else this.base.error = undefined;
   }
 
@@ -334,6 +345,7 @@ export class Uploader {
       this.nowMs(),
     );
     position.base = base;
+    position.damageAtBase = this.knownDamage;
     position.logBytes -= logBytes;
     if (base.index >= (position.needsBaseFrom ?? 0)) position.needsBaseFrom = undefined;
     this.reach(position, position.uploaded);
@@ -353,6 +365,6 @@ export class Uploader {
       if (base === undefined || endOfLog(base, await history.log(base.index)).index < restorable.index)
         this.requireBase(position, "objects have been deleted from the bucket");
     }
-    await pruneShard(history, this.nowMs(), this.deps.options.retentionMs);
+    await pruneShard(history, this.nowMs(), this.deps.retentionMs());
   }
 }
