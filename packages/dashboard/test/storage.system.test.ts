@@ -67,5 +67,8 @@ it("leads from the overview to a disk that will be full tomorrow, a lost job and
 
   await page.goto(`${url}/ui/jobs?q=${encodeURIComponent('payload~"lost"')}`);
   await page.getByRole("note").getByText(lost).waitFor();
+  await page.getByRole("button", { name: "Actions for this page" }).click();
+  await page.getByRole("menuitem", { name: "Export as CSV" }).click();
+  await page.locator(".toast").getByText(`leaves out 1 damaged job: ${lost}`).waitFor();
   expect(faults).toEqual([]);
 });

@@ -26,6 +26,7 @@ export function useExport(request: MessageInitShape<typeof SearchJobsRequestSche
   const transport = useTransport();
   return async (form: keyof typeof files): Promise<void> => {
     const jobs: JobSummary[] = [];
+    const damaged: string[] = [];
     let [cursor, bytes, hasMore] = ["", 0, true];
     try {
       while (hasMore && jobs.length < jobsMax && bytes < payloadBytesMax) {
@@ -36,6 +37,7 @@ export function useExport(request: MessageInitShape<typeof SearchJobsRequestSche
           allowPartial: true,
         });
         jobs.push(...page.jobs);
+        damaged.push(...page.damagedJobIds);
         bytes += page.jobs.reduce((sum, { payloadJson }) => sum + payloadJson.length, 0);
         ({ cursor, hasMore } = page);
       }
@@ -46,6 +48,8 @@ export function useExport(request: MessageInitShape<typeof SearchJobsRequestSche
     const { type, write } = files[form];
     saveFile(`jobs.${form}`, type, write(jobs));
     const rest = hasMore ? `Exported the newest ${exact(jobs.length)} jobs. Use the CLI to export all of them.` : "";
-    toast({ text: rest || `Exported ${count(jobs.length, "job")}` });
+    if (damaged.length === 0) return toast({ text: rest || `Exported ${count(jobs.length, "job")}` });
+    const omitted = `The export leaves out ${count(damaged.length, "damaged job")}: ${damaged.slice(0, 5).join(", ")}.`;
+    toast({ text: `${omitted} ${rest}`.trim(), failed: true });
   };
 }
