@@ -43,7 +43,7 @@ export class LookupSubmitter {
 
   constructor(
     private readonly engine: Engine,
-    private readonly finished: Pick<RepairingReader, "find" | "findEach" | "staysLost">,
+    private readonly finished: Pick<RepairingReader, "find" | "findEach" | "isLost" | "staysLost">,
     private readonly host: Host,
   ) {}
 

@@ -85,7 +85,7 @@ export class Replica {
   constructor(
     readonly engine: Engine,
     /** Reads finished jobs, and has damaged records repaired first. */
-    readonly archive: Pick<RepairingReader, "find" | "findEach" | "warm" | "staysLost">,
+    readonly archive: Pick<RepairingReader, "find" | "findEach" | "warm" | "isLost" | "staysLost">,
     private readonly options: ReplicaOptions,
   ) {
     const clock = options.logClock ?? new LogClock(options.clock);

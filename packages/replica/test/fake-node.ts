@@ -18,7 +18,13 @@ export function node(more: Partial<ReplicaOptions> = {}) {
   const limits = { pendingMax: 1000, entriesInFlightMax: 2, memoryBytesMax: 1e9, stateHashEntries: 100 };
   const replica = new Replica(
     engine,
-    { find: async () => undefined, findEach: async () => {}, warm: async () => {}, staysLost: () => true },
+    {
+      find: async () => undefined,
+      findEach: async () => {},
+      warm: async () => {},
+      isLost: () => true,
+      staysLost: () => true,
+    },
     { clock, ...limits, diskPressure: () => false, onFatal, ...more },
   );
   const core = { drops: 0, index: 1, proposals: 0, term: 0, log: [] as CommittedEntry[] };
