@@ -26,6 +26,7 @@ it("--raft-max-fetch-inflight: more fetches of one queue at a time are OVERLOADE
   expect(new Set(ids).size).toBe(16);
   expect(refused).toBeGreaterThan(0);
   expect((await rest.get("cluster/status")).json.overload_total).toBe(refused);
+  expect((await rest.get("metrics")).text).toContain(`\ncorvo_raft_fetch_overload_total ${refused}\n`);
 });
 
 it("those that sleep do not count, and other queues are not held back", async () => {

@@ -67,7 +67,10 @@ export const overlapBytesMin = 32 * 1024;
 export interface ReplicaCounters {
   appliedCommands: number;
   appliedEntries: number;
+  /** The commands that were rejected because too many were waiting, including `overloadedFetches`. */
   overloaded: number;
+  /** The fetches that were rejected because their queue had too many in flight. */
+  overloadedFetches: number;
   ticks: number;
   purges: number;
   lastPurgeMs: number;
@@ -78,6 +81,7 @@ export function newCounters(): ReplicaCounters {
     appliedCommands: 0,
     appliedEntries: 0,
     overloaded: 0,
+    overloadedFetches: 0,
     ticks: 0,
     purges: 0,
     lastPurgeMs: 0,

@@ -108,7 +108,10 @@ export class Replica {
     this.longPolls = new LongPolls(engine, this.waiters, clock, permits, {
       submit: (command, reply) => this.submit(command, reply),
       notServing: () => this.notServing(),
-      overloaded: () => void this.counters.overloaded++,
+      overloaded: () => {
+        this.counters.overloaded++;
+        this.counters.overloadedFetches++;
+      },
     });
     this.capacity = new Capacity(
       engine,

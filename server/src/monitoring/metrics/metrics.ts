@@ -352,13 +352,13 @@ export class Metrics {
     );
     counter(
       "corvo_raft_apply_overload_total",
-      "Write commands rejected because too many were already waiting (--raft-max-pending).",
+      "Write commands rejected because too many were already waiting (--raft-max-pending or --raft-max-fetch-inflight).",
       totalOf(source, (replica) => replica.counters.overloaded),
     );
     counter(
       "corvo_raft_fetch_overload_total",
       "Fetches rejected because their queue already had too many fetches in progress (--raft-max-fetch-inflight).",
-      () => 0,
+      totalOf(source, (replica) => replica.counters.overloadedFetches),
     );
     counter(
       "corvo_raft_applied_total",
