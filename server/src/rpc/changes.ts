@@ -52,15 +52,15 @@ export function submitFor({ replica, guard }: RpcDeps, call: Call, given: Comman
 /**
  * Throws if the caller's access has changed. A call that submits several commands must check this before each of them.
  */
-export function checkStep({ guard }: RpcDeps, call: Call): void {
+export function checkAccessUnchanged({ guard }: RpcDeps, call: Call): void {
   // A stream that was opened with a codeQ token continues after the token has expired.
   if (call.method.methodKind === "unary" || principalOf(call)?.isRevocable) guard.checkUnchanged(call);
 }
 
 /** Submits one of several commands of a call, if its caller still has the access that it began with. */
-export function submitStep(deps: RpcDeps, call: Call, command: Command): Promise<Uint8Array | Refusal> {
+export function submitChecked(deps: RpcDeps, call: Call, command: Command): Promise<Uint8Array | Refusal> {
   return new Promise((resolve) => {
-    checkStep(deps, call);
+    checkAccessUnchanged(deps, call);
     submitFor(deps, call, command, { respond: (bytes) => resolve(bytes.slice()), reject: resolve });
   });
 }

@@ -32,7 +32,7 @@ import { principalOf } from "../auth/principal.js";
 import { traceAcks, tracing, withTrace } from "../tracing/carry.js";
 import { callOf } from "../util/call-context.js";
 import { toRpcError } from "../util/messages.js";
-import { checkStep, submitFor } from "./changes.js";
+import { checkAccessUnchanged, submitFor } from "./changes.js";
 import { callerOf, clientOfCall, namespaceOfJobs, readsOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 import { checkedJson } from "./long-requests.js";
@@ -79,7 +79,7 @@ export function commandHandler(deps: RpcDeps, rule: CommandRule, respond: Respon
       return json instanceof Promise
         ? json.then((checked) => {
             // A long request is validated over several turns, during which the caller may have lost access.
-            checkStep(deps, call);
+            checkAccessUnchanged(deps, call);
             return execute(deps, call, rule, respond, checked.request, checked);
           })
         : execute(deps, call, rule, respond, request, json);
@@ -92,7 +92,7 @@ export function commandHandler(deps: RpcDeps, rule: CommandRule, respond: Respon
  * because it reads a long request as the input of the call's own method. Throws if the caller's access has changed.
  */
 export function executeOwn(deps: RpcDeps, call: Call, verb: ClientVerb, request: Uint8Array): Promise<Uint8Array> {
-  checkStep(deps, call);
+  checkAccessUnchanged(deps, call);
   return execute(deps, call, commandRule(verb), shortCopy, request, undefined);
 }
 

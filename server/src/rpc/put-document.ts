@@ -5,7 +5,7 @@ import { PutDocumentCommandSchema } from "@corvo/gen/corvo/internal/v1/document_
 import { isRefusal, toMessage, Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { toRpcError } from "../util/messages.js";
-import { submitStep } from "./changes.js";
+import { submitChecked } from "./changes.js";
 import { dryRun } from "./commands.js";
 import { callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
@@ -39,6 +39,6 @@ export async function putDocument(deps: RpcDeps, call: Call, document: DocumentT
   // The flags are cleared because a command with access to all namespaces would act in `default`.
   if (document.namespace !== undefined) Object.assign(command, { flags: 0, namespace: document.namespace });
   if (document.validateOnly) return void (await dryRun(deps, call, command));
-  const response = await submitStep(deps, call, command);
+  const response = await submitChecked(deps, call, command);
   if (isRefusal(response)) throw toRpcError(response);
 }

@@ -49,7 +49,7 @@ import { describeAction } from "../../features/bulk/describe.js";
 import { actionsOnHolds, countDryRun } from "../../features/bulk/dry-run.js";
 import { Previews, previewMs } from "../../features/bulk/previews.js";
 import { progressOf, taskMessage } from "../../features/bulk/progress.js";
-import { decisions, submitStep } from "../../rpc/changes.js";
+import { decisions, submitChecked } from "../../rpc/changes.js";
 import { commands } from "../../rpc/commands.js";
 import { type Caller, callerOf, clientOfCall, principalName, readsOf } from "../../rpc/context.js";
 import { warnOfDamage } from "../../rpc/find-job.js";
@@ -240,7 +240,7 @@ async function runBlocks(
   const damagedJobIds = [...(chosen.damagedJobIds ?? [])];
   const counts = new Map<number, number>();
   const count = (outcome: number, by = 1): void => void counts.set(outcome, (counts.get(outcome) ?? 0) + by);
-  const log = { engine: deps.replica.engine, call: (command: Command) => submitStep(deps, call, command) };
+  const log = { engine: deps.replica.engine, call: (command: Command) => submitChecked(deps, call, command) };
   if (chosen.unknown > 0) count(Outcome.notFound, chosen.unknown);
   for (let from = 0; from < chosen.seqs.length; from += bulkBlockJobs) {
     const places = Array.from({ length: Math.min(bulkBlockJobs, chosen.seqs.length - from) }, (_, i) => from + i);
@@ -430,7 +430,7 @@ async function logStart(
   caller: Caller,
   start: BulkStartCommand,
 ): Promise<BulkStarted> {
-  const response = await submitStep(deps, call, {
+  const response = await submitChecked(deps, call, {
     verb: Verb.BULK_START,
     ...caller,
     requestHash: request.requestId === "" ? undefined : hashOf(request),
