@@ -1,5 +1,6 @@
 // Prints the Python SDK's result types with their converters, and its administrative calls. Every call has an
 // asynchronous form, and a synchronous form that runs the asynchronous one over a blocking transport.
+import { splitByAudience } from "./audience.mjs";
 import { apply } from "./codecs.mjs";
 import { documenter, fileName, pascal, withoutUnit } from "./model.mjs";
 
@@ -12,11 +13,6 @@ const converterName = (verb, { name }) => `${verb}_${name.replace(/(?<=.)[A-Z]/g
 
 /** These types are also options of a job, so flow.py defines them by hand. */
 const flowTypes = ["Flow", "LimitUse", "Sequence"];
-
-/** Applications use these types to enqueue and run jobs, so `__init__.py` exports them. The rest are in `corvo.admin`. */
-const applicationTypes =
-  `AgentPosition Artifact Backoff BatchCounts CancelStatus CatchUp Event EventType HoldInfo HoldKind
-  JobBatch JobError JobInfo JobState Overlap Priority SequenceMode StepKind StepState`.split(/\s+/);
 
 /** The text that `str()` returns for the types that users are likely to print. */
 const descriptions = {
@@ -82,17 +78,22 @@ export function pythonFiles(model) {
         ]),
     ];
   };
-  const adminNames = names.filter((name) => !applicationTypes.includes(name)).sort();
+  const { everyday, administrative } = splitByAudience(model);
+  const namesIn = (part) =>
+    names.filter((name) => [...part.types, ...part.wordTypes].some((type) => type.name === name));
+  const exportList = (exported) => `\n__all__ = [\n${exported.map((name) => `    "${name}",\n`).join("")}]`;
+  const adminNames = namesIn(administrative).sort();
   return {
     "sdks/python/src/corvo/admin.py": [
-      '"""The types of the calls that search jobs and manage queues, schedules, limits, access and the server."""\n',
+      '"""The types of the calls that search jobs and manage queues, limits, access and the server."""\n',
       "from .admin_calls import CallerIdentity",
       `from .types_gen import (\n${adminNames.map((name) => `    ${name},\n`).join("")})`,
-      `\n__all__ = [\n${["CallerIdentity", ...adminNames].map((name) => `    "${name}",\n`).join("")}]`,
+      exportList(["CallerIdentity", ...adminNames]),
     ],
     "sdks/python/src/corvo/types_gen.py": [
       '"""The generated types, with their converters. Import them from `corvo` or `corvo.admin`."""\n',
       imports,
+      `${exportList(namesIn(everyday).sort())}\n"""The types that \`corvo\` exports. The others are in \`corvo.admin\`."""`,
       '\nResult = TypeVar("Result", default=Any)\n',
       model.wordTypes.map((type) => [
         `${type.name} = Literal[${type.words.map((word) => `"${word}"`).join(", ")}]`,

@@ -88,27 +88,7 @@ from .steps.results import Approval as Approval, Winner as Winner
 from .steps.step_run import StepRun as StepRun, UndoRun as UndoRun
 from .steps.sync_calls import SyncChild as SyncChild
 from .sync_client import SyncClient as SyncClient, connect_sync as connect_sync
-from .types_gen import (
-    AgentPosition as AgentPosition,
-    Artifact as Artifact,
-    Backoff as Backoff,
-    BatchCounts as BatchCounts,
-    CancelStatus as CancelStatus,
-    CatchUp as CatchUp,
-    Event as Event,
-    EventType as EventType,
-    HoldInfo as HoldInfo,
-    HoldKind as HoldKind,
-    JobBatch as JobBatch,
-    JobError as JobError,
-    JobInfo as JobInfo,
-    JobState as JobState,
-    Overlap as Overlap,
-    Priority as Priority,
-    SequenceMode as SequenceMode,
-    StepKind as StepKind,
-    StepState as StepState,
-)
+from .types_gen import *  # noqa: F403 (its `__all__` lists only the everyday types, such as `JobInfo`)
 from .work_calls import (
     Acked as Acked,
     Committed as Committed,

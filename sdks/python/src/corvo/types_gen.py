@@ -19,6 +19,33 @@ from . import conversions as convert
 from .conversions import Duration
 from .flow import Flow, decode_flow
 
+__all__ = [
+    "AgentPosition",
+    "Artifact",
+    "Backoff",
+    "BatchCounts",
+    "CancelStatus",
+    "CatchUp",
+    "Dependency",
+    "Event",
+    "EventType",
+    "HoldInfo",
+    "HoldKind",
+    "JobBatch",
+    "JobError",
+    "JobInfo",
+    "JobState",
+    "JobToken",
+    "Overlap",
+    "Priority",
+    "ScheduleInfo",
+    "ScheduleRun",
+    "SequenceMode",
+    "StepKind",
+    "StepState",
+]
+"""The types that `corvo` exports. The others are in `corvo.admin`."""
+
 Result = TypeVar("Result", default=Any)
 
 StepKind = Literal["run", "wait", "call", "question", "rollback"]
