@@ -39,6 +39,15 @@ test("a page that mentions a call which the role app cannot make names its permi
   expect(unnamed).toEqual([]);
 });
 
+test("the tutorials, concepts and guides leave older products and superseded features to the migration pages", () => {
+  const superseded = /Corvo v?0\.3|codeQ|\b[Cc]hains?\b|outcome `hold`|agent\.hold|corvo\.Hold\b/g;
+  const pages = allPages().filter(({ path }) => /^docs\/(get-started|concepts|guides)\//.test(path));
+  expect(pages).not.toEqual([]);
+  expect(pages.flatMap(({ path, text }) => (text.match(superseded) ?? []).map((term) => `${path}: ${term}`))).toEqual(
+    [],
+  );
+});
+
 test.each([
   ["added job_18f60f858b0c54c00000000001", "added  job_18f60f8646aeffc00000000002\n", true],
   ["at 2026-01-31T09:00:00Z", "at 2027-02-01T10:11:12.345Z", true],
