@@ -123,7 +123,7 @@ describe("beside the oldest peers, and the previous major versions of our depend
     const files = { absWorkingDir: folder, entryPoints: ["edge.mjs"], outfile: "edge.bundle.mjs" };
     await build({ ...files, bundle: true, tsconfigRaw: {}, format: "esm", conditions: ["workerd", "worker"] });
     const client = connect({ url: server.url });
-    const worker = new Worker(client, { signals: false }).handle("edge", (value: unknown) => 2 * Number(value));
+    const worker = new Worker(client, { shutdownSignals: false }).handle("edge", (value: unknown) => 2 * Number(value));
     const running = worker.run().finally(() => client.close());
     onTestFinished(() => {
       worker.stop();

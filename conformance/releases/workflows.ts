@@ -10,7 +10,7 @@ export const large = "The quick brown crow. ".repeat(100);
 /** Runs a worker until `work` has ended. Returns the steps whose functions ran, such as `order/charge`, in sorted order. */
 export async function withWorker(url: string, work: () => Promise<void>): Promise<string[]> {
   const client = connect({ url, apiKey: adminPassword });
-  const worker = new Worker(client, { signals: false, onEvent() {} });
+  const worker = new Worker(client, { shutdownSignals: false, onEvent() {} });
   const ran: string[] = [];
   const effect =
     <T>(name: string, result?: T) =>

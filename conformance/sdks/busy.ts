@@ -192,7 +192,7 @@ export class Busy {
     await this.connect(this.workers);
     for (const name of this.names) {
       const workerId = `${name}-${Date.now()}`;
-      const options = { workerId, signals: true, concurrency: 5, leaseSeconds, shutdownTimeoutMs: 5000 };
+      const options = { workerId, shutdownSignals: true, concurrency: 5, leaseSeconds, shutdownTimeoutMs: 5000 };
       await this.must(this.workers, "work", { worker: name, client: name, options, handlers: [{ queue: name }] });
     }
   }

@@ -373,7 +373,7 @@ class Player {
       return this.driver.request(verb, { ...args, file: this.blocking });
     }
     if (verb === "work") {
-      const options: Args = { signals: false, shutdownTimeoutMs: 100, ...(args.options as object) };
+      const options: Args = { shutdownSignals: false, shutdownTimeoutMs: 100, ...(args.options as object) };
       if (options.scheduleSet !== undefined) this.scheduleSets.add(String(options.scheduleSet));
       const answer = await this.driver.request(verb, { ...args, options });
       if (!("error" in answer) && this.driver === this.usualDriver) this.workers.add(String(args.worker));

@@ -15,7 +15,7 @@ test("a worker outlives its token if it gets a new one, and ends if it does not"
   let token = await tokenFor(hourMs);
   const client = connect({ url: server.url, bearerToken: () => token });
   onTestFinished(client.close);
-  const worker = new Worker(client, { signals: false, onEvent: () => {} }).handle("q", (n) => n);
+  const worker = new Worker(client, { shutdownSignals: false, onEvent: () => {} }).handle("q", (n) => n);
   const ended = worker.run().catch((error: unknown) => error);
   expect(await client.call("q", 1)).toBe(1);
 

@@ -10,7 +10,7 @@ import (
 
 func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
 	client, queue := connectToHandler(t, limitingProxy(t, 100_000), corvo.WithTransport(corvo.TransportHTTP1)), queueName(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(strings.Repeat("x", job.Payload))
 	})

@@ -150,7 +150,7 @@ func TestJobsWithoutAWorker(t *testing.T) {
 func TestBatchChainAndChildren(t *testing.T) {
 	client, queue := connect(t)
 	ctx := within(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[json.RawMessage]) error {
 		return job.SetResult(job.Payload)
 	})
@@ -196,7 +196,7 @@ func TestBatchChainAndChildren(t *testing.T) {
 func TestAgentLoopAndApproval(t *testing.T) {
 	client, queue := connect(t)
 	ctx := within(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
 		var notes []int
 		must(t, job.LastCheckpoint(&notes))

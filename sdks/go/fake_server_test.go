@@ -142,7 +142,7 @@ func TestAJobThatComesAgainEndsItsEarlierAttempt(t *testing.T) {
 		answer.Jobs[0].JobId = "job"
 		return answer
 	})
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	ended := make(chan error, 1)
 	corvo.HandleQueue(worker, "q", func(ctx context.Context, job *corvo.Job[any]) error {
 		if job.Fence == 1 {
@@ -178,7 +178,7 @@ func TestAFrameThatWasNotExecutedIsSentAgainUnchanged(t *testing.T) {
 		return acked(f)
 	})
 	var events counts
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), events.option())
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), events.option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	start(t, worker)
 	events.reach(t, corvo.EventAcked, 1)
@@ -193,7 +193,7 @@ func TestAWorkerWhoseClientIsClosedEnds(t *testing.T) {
 		asked <- struct{}{}
 		return nil
 	})
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	ended := make(chan error)
 	go func() { ended <- worker.Run(within(t)) }()
@@ -220,7 +220,7 @@ func TestA404OfAProxyIsAnOutage(t *testing.T) {
 		}
 		mux.ServeHTTP(w, r)
 	}), corvo.WithRetryWait(time.Millisecond, 5*time.Millisecond))
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
 	done := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(done) })
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error {

@@ -50,7 +50,7 @@ func work(t *testing.T, client *corvo.Client, jobs int, fault func(*counts)) {
 	queue := queueName(t)
 	var events counts
 	var handled atomic.Int64
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithConcurrency(8), events.option())
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(8), events.option())
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		time.Sleep(2 * time.Millisecond)
 		handled.Add(1)

@@ -75,7 +75,7 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 				return jobs.grant(f)
 			})
 			var events counts
-			worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithConcurrency(1000), events.option())
+			worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(1000), events.option())
 			corvo.HandleQueue(worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
 				defer finished.tell()
 				defer handled.Add(1)
@@ -109,7 +109,7 @@ type steppedWorker struct {
 
 func startStepped(t *testing.T, client *corvo.Client, options ...corvo.WorkerOption) *steppedWorker {
 	w := &steppedWorker{started: make(chan uint64, 1000), finish: make(chan struct{})}
-	w.Worker = corvo.NewWorker(client, append(options, corvo.WithSignals(false), w.events.option())...)
+	w.Worker = corvo.NewWorker(client, append(options, corvo.WithShutdownSignals(false), w.events.option())...)
 	corvo.HandleQueue(w.Worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
 		w.started <- job.Fence
 		select {
@@ -224,7 +224,7 @@ func TestTheOrderOfQueues(t *testing.T) {
 				_, err := client.Enqueue(within(t), corvo.To(prefix+queue, queue))
 				must(t, err)
 			}
-			worker := corvo.NewWorker(client, append(c.options, corvo.WithSignals(false), corvo.WithConcurrency(1))...)
+			worker := corvo.NewWorker(client, append(c.options, corvo.WithShutdownSignals(false), corvo.WithConcurrency(1))...)
 			handled := make(chan string, len(c.wanted))
 			for _, queue := range []string{"z", "a"} {
 				corvo.HandleQueue(worker, prefix+queue, func(_ context.Context, job *corvo.Job[string]) error {

@@ -93,7 +93,7 @@ func awaitJob(ctx context.Context, client *corvo.Client, id string) <-chan error
 }
 
 func doubling(t *testing.T, client *corvo.Client, queue string) {
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithConcurrency(100))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(100))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(2 * job.Payload)
 	})
@@ -263,7 +263,7 @@ func TestAWaiterWithoutTheRightToReadEventsReadsItsJob(t *testing.T) {
 
 func TestCallTellsWhyAJobWasCancelled(t *testing.T) {
 	client, queue := connect(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[int]) error { return corvo.Cancel("sold out") })
 	start(t, worker)
 	err := client.Call(within(t), corvo.To(queue, 1), nil)

@@ -133,7 +133,7 @@ func TestACollectorIsEnqueuedAsAnItemAndHandledAsASlice(t *testing.T) {
 	if rest[0].Merged || rest[1] != (corvo.Enqueued{ID: first.ID, Merged: true}) {
 		t.Fatalf("got %+v after %+v", rest, first)
 	}
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleCollected(worker, func(_ context.Context, job *corvo.Job[[]click]) error { return job.SetResult(job.Payload) })
 	start(t, worker)
 	job, err := client.Finished(within(t), first.ID)
@@ -222,7 +222,7 @@ func TestNoCallSendsAnOptionThatTheServerWouldIgnore(t *testing.T) {
 	expect("time_limit_ms", err)
 	_, err = client.Commit(ctx, "job", 1, corvo.Commit{Jobs: []corvo.NewJob{corvo.Add(timed{})}})
 	expect("time_limit_ms", err)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithScheduleSet("app"))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithScheduleSet("app"))
 	corvo.Handle(worker, func(context.Context, *corvo.Job[timed]) error { return nil },
 		corvo.WithSchedule("s", "@daily", timed{}, corvo.Schedule{}))
 	expect("time_limit_ms", worker.Run(ctx))
@@ -291,7 +291,7 @@ func TestOutcomesAcceptADelayThatHasPassed(t *testing.T) {
 func TestAHandlerHearsOfItsReplacementWithoutWaitingForAHeartbeat(t *testing.T) {
 	client, queue := connect(t)
 	var events counts
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithLease(24*time.Hour), events.option())
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithLease(24*time.Hour), events.option())
 	causes := make(chan error, 1)
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[bool]) error {
 		if job.Payload {

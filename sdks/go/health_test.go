@@ -52,7 +52,7 @@ func TestProbesAndMetricsAreServedWhileAWorkerRuns(t *testing.T) {
 	}
 	var events counts
 	address := freeAddress(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithHealth(address), events.option(),
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.option(),
 		corvo.WithConcurrency(2), corvo.WithPrefetch(2))
 	finish := make(chan struct{})
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
@@ -80,7 +80,7 @@ func TestAWorkerWithoutAServerIsAliveButNotReady(t *testing.T) {
 	var events counts
 	address := freeAddress(t)
 	worker := corvo.NewWorker(connectTo(t, "http://127.0.0.1:1"),
-		corvo.WithSignals(false), corvo.WithHealth(address), events.option())
+		corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	start(t, worker)
 	events.reach(t, corvo.EventConnectionLost, 1)
@@ -92,7 +92,7 @@ func TestStuckHandlersLoseTheirSlotsAndFailLivez(t *testing.T) {
 	client, queue := connect(t)
 	var events counts
 	address := freeAddress(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithHealth(address), events.option(),
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.option(),
 		corvo.WithConcurrency(2), corvo.WithStuckGrace(time.Millisecond))
 	free := make(chan struct{})
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error {

@@ -182,7 +182,7 @@ func TestAdministration(t *testing.T) {
 
 func TestAWorkerIsListedWithTheVersionOfItsProgram(t *testing.T) {
 	client, queue := connect(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithWorkerID(queue), corvo.WithVersion("1.9.2"))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithWorkerID(queue), corvo.WithVersion("1.9.2"))
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[int]) error {
 		worker.Introduce(ctx)
 		workers, err := admin.New(client).Workers(ctx)

@@ -26,7 +26,7 @@ func TestAPanicBesideTheHandlerFailsOnlyTheAttempt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, queue := connect(t)
-			worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(c.onEvent))
+			worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(c.onEvent))
 			if c.middleware != nil {
 				worker.Use(c.middleware)
 			}

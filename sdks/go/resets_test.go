@@ -108,7 +108,7 @@ func TestAMissingServerIsNamed(t *testing.T) {
 	client := connectTo(t, "http://127.0.0.1:1/queue", corvo.WithTries(1))
 	_, ofCall := client.Enqueue(within(t), corvo.To("q", 1))
 	ofWorker := make(chan error, 100)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 		if e.During == "fetch" {
 			ofWorker <- e.Err
 		}

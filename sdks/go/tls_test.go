@@ -62,7 +62,7 @@ func TestTLSWithAPrivateAuthorityAndAClientCertificate(t *testing.T) {
 		client, queue := connectTo(t, url, options...), queueName(t)
 		added, err := client.Enqueue(within(t), corvo.To(queue, 1))
 		must(t, err)
-		worker := corvo.NewWorker(client, corvo.WithSignals(false))
+		worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 		corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[int]) error { return nil })
 		start(t, worker)
 		job, err := client.Finished(within(t), added.ID)

@@ -22,7 +22,7 @@ type tree struct {
 
 func TestValuesArriveUnchanged(t *testing.T) {
 	client, queue := connect(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[tree]) error {
 		job.AddArtifact("report", "s3://reports/1")
 		return job.SetResult(job.Payload)
@@ -211,7 +211,7 @@ func TestZeroValuesDoNotHideWhatAChainAdds(t *testing.T) {
 	}
 	client, queue := connect(t)
 	received := make(chan step, 2)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[step]) error {
 		received <- job.Payload
 		return job.SetResult("first")
@@ -228,7 +228,7 @@ func TestZeroValuesDoNotHideWhatAChainAdds(t *testing.T) {
 
 func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
 	client, queue := connect(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
 		for range 101 {
 			job.AddArtifact("report", "s3://reports/1")
@@ -250,7 +250,7 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 	must(t, admin.New(client).Budgets.Set(within(t), admin.QueueBudget(queue), admin.Budget{PerJobUSD: corvo.Ptr(1.0)}))
 	t.Cleanup(func() { must(t, admin.New(client).Budgets.Delete(context.Background(), admin.QueueBudget(queue))) })
 	losses := make(chan error, 10)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 		if e.Type == corvo.EventLeaseLost {
 			losses <- e.Err
 		}
@@ -278,7 +278,7 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 
 func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
 	client, queue := connect(t)
-	worker := corvo.NewWorker(client, corvo.WithSignals(false))
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
 		return func(ctx context.Context, d *corvo.Delivery) error {
 			return errors.Join(corvo.RetryAfter(0, next(ctx, d)))

@@ -130,7 +130,7 @@ func (w *Worker) handle(queue string, h *handler) {
 
 // Run processes jobs until the context is cancelled, you call Stop, or the process gets SIGTERM or SIGINT. The worker
 // then shuts down gracefully: it releases the jobs that have not started and waits for the running jobs, and Run
-// returns nil. See [WithShutdownTimeout] and [WithSignals].
+// returns nil. See [WithShutdownTimeout] and [WithShutdownSignals].
 //
 // Run returns an error if the client is closed, or if the server rejects the worker permanently, for example because of
 // an invalid API key. It keeps running during a server outage.
@@ -154,7 +154,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if err := w.serveHealth(); err != nil {
 		return err
 	}
-	if w.o.signals {
+	if w.o.shutdownSignals {
 		defer w.watchSignals(ctx)()
 	}
 	polls, endPolls := context.WithCancel(over)

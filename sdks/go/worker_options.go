@@ -28,7 +28,7 @@ type workerOptions struct {
 	wait            time.Duration
 	strict          bool
 	shutdownTimeout time.Duration
-	signals         bool
+	shutdownSignals bool
 	workerID        string
 	hostname        string
 	version         string
@@ -120,15 +120,15 @@ func WithShutdownTimeout(d time.Duration) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.shutdownTimeout = d })
 }
 
-// WithSignals sets whether SIGTERM and SIGINT shut the worker down. A second signal, at least 1 s later, ends the process
-// at once. Default: true.
+// WithShutdownSignals sets whether SIGTERM and SIGINT shut the worker down. A second signal, at least 1 s later, ends
+// the process at once. Default: true.
 //
 // If Run was called in the main goroutine, it returns and your program carries on. Otherwise the process gets the signal
 // again 1 s after its last worker has drained, so that it ends as it would have without a worker. That does not happen if
 // your program has cancelled Run's context or called Stop by then. If your program handles these signals itself, do one of
 // those, or pass false.
-func WithSignals(on bool) WorkerOption {
-	return workerOption(func(o *workerOptions) { o.signals = on })
+func WithShutdownSignals(on bool) WorkerOption {
+	return workerOption(func(o *workerOptions) { o.shutdownSignals = on })
 }
 
 // WithWorkerID sets the worker's name in the dashboard and in "corvo worker list", 1 to 255 bytes. Default: host:pid.

@@ -42,7 +42,7 @@ async function levelsAt({ rest }: TestServer): Promise<string> {
 function load(servers: readonly TestServer[], namespace: string) {
   const client = connect({ url: servers.map(({ url }) => url), namespace });
   const events = new Events();
-  const worker = new Worker(client, { signals: false, onEvent: (event) => events.onEvent(event as never) });
+  const worker = new Worker(client, { shutdownSignals: false, onEvent: (event) => events.onEvent(event as never) });
   worker.handle("work", () => ({}));
   const ids: string[] = [];
   let isOver = false;

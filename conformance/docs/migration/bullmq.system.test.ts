@@ -74,7 +74,7 @@ function bullWorker(processor: ((job: any, token: string) => unknown) | null, op
 
 /** The worker starts at the case's next `await`, when it has its handlers. */
 function corvoWorker(options: WorkerOptions = {}): Worker {
-  const worker = new Worker(corvo, { signals: false, onEvent: () => {}, ...options });
+  const worker = new Worker(corvo, { shutdownSignals: false, onEvent: () => {}, ...options });
   const running = Promise.resolve().then(() => worker.run());
   onTestFinished(async () => {
     worker.stop();
@@ -288,8 +288,8 @@ compare(
       await Promise.all([queue.add("a", n), ...["a", "b", "c"].map((name) => corvo.enqueue(name, n))]);
     const old = bullWorker(handler("bull"));
     const workers = [
-      new Worker(corvo, { signals: false }).handle("a", handler("byDefault")).handle("b", handler("byDefault")),
-      new Worker(corvo, { signals: false, concurrency: 1 }).handle("c", handler("alone")),
+      new Worker(corvo, { shutdownSignals: false }).handle("a", handler("byDefault")).handle("b", handler("byDefault")),
+      new Worker(corvo, { shutdownSignals: false, concurrency: 1 }).handle("c", handler("alone")),
     ];
     const running = workers.map((worker) => worker.run());
     await expect.poll(() => started).toEqual({ bull: 1, byDefault: 10, alone: 1 });
@@ -914,7 +914,7 @@ async function fillQueues(): Promise<() => Promise<string[]>> {
   const retry = await corvo.enqueue("q", "retry");
   await Promise.all([bullFail(), corvoFail()]);
   const workflow = await corvo.enqueue("q", "workflow");
-  const worker = new Worker(corvo, { signals: false }).handle("q", async (_, context) => {
+  const worker = new Worker(corvo, { shutdownSignals: false }).handle("q", async (_, context) => {
     await context.step("charge", () => worker.stop());
     await context.step("ship", () => {});
   });

@@ -7,7 +7,7 @@
     - process:
     - connect:
     - &work
-      work: { worker: =w, options: { signals: true, shutdownTimeoutMs: 600000 }, handlers: [{ queue: =q }] }
+      work: { worker: =w, options: { shutdownSignals: true, shutdownTimeoutMs: 600000 }, handlers: [{ queue: =q }] }
     - &enqueue
       enqueue: { queue: =q, payload: 1 }
       as: job
@@ -28,7 +28,7 @@
   steps:
     - process: { pid1: $pid1 }
     - connect:
-    - work: { worker: =w, options: { signals: true, shutdownTimeoutMs: 20000 }, handlers: [{ queue: =q, echo: true }] }
+    - work: { worker: =w, options: { shutdownSignals: true, shutdownTimeoutMs: 20000 }, handlers: [{ queue: =q, echo: true }] }
     - call: { queue: =q, payload: { n: 1 } }
     - leave:
     - pause: 200

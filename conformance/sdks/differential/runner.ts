@@ -184,7 +184,7 @@ class ServerRun {
 
   private async startWorker(): Promise<void> {
     this.board.stopped = Promise.withResolvers();
-    const options = { concurrency: 10 * trialsAtOnce, leaseSeconds, signals: false };
+    const options = { concurrency: 10 * trialsAtOnce, leaseSeconds, shutdownSignals: false };
     await this.board.request("work", { worker: "worker", options, handlers: [{ queue, ask: true }] });
   }
 

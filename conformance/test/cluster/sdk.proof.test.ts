@@ -32,10 +32,11 @@ test.each(shortProof ? ends.slice(1) : ends)(
     const clients = urls.map((_, i) => connect({ url: [...urls.slice(i), ...urls.slice(0, i)] }));
     const events = new Events();
     const workers = clients.map((client) =>
-      new Worker(client, { signals: false, concurrency: 8, onEvent: (event) => events.onEvent(event as never) }).handle(
-        "q",
-        (n) => ({ n }),
-      ),
+      new Worker(client, {
+        shutdownSignals: false,
+        concurrency: 8,
+        onEvent: (event) => events.onEvent(event as never),
+      }).handle("q", (n) => ({ n })),
     );
     const runs = workers.map((worker) => worker.run());
     const ids: string[] = [];

@@ -59,7 +59,11 @@ class Load {
     this.driver = await startDriver(this.sdk, { heard: (event) => void this.handle(event) });
     cleanUps.push(() => this.driver.close());
     await this.call("connect", { url });
-    await this.call("work", { worker: "w", options: { signals: false, concurrency: 20 }, handlers: [{ queue }] });
+    await this.call("work", {
+      worker: "w",
+      options: { shutdownSignals: false, concurrency: 20 },
+      handlers: [{ queue }],
+    });
     await this.call("schedules.put", { name: queue, cron: "@every 5s", queue, payload: {} });
     await this.call("setConcurrency", { queue, max: 15 });
     await this.call("setThrottle", { queue, rate: 500, windowMs: 1000 });

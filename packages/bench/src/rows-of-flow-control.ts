@@ -122,7 +122,7 @@ async function workBesideFlood(client: CorvoClient, ms: number, hasGroups: boole
   const waitsMs: number[] = [];
   /** Holds the time at which each quiet job was sent, until the job starts. */
   const waiting = new Set<number>();
-  const worker = new Worker(client, { concurrency: slots, signals: false }).handle(job, async ({ sentMs }) => {
+  const worker = new Worker(client, { concurrency: slots, shutdownSignals: false }).handle(job, async ({ sentMs }) => {
     const nowMs = performance.now();
     startsMs.push(nowMs);
     if (sentMs !== undefined && waiting.delete(sentMs)) waitsMs.push(nowMs - sentMs);

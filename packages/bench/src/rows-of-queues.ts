@@ -27,7 +27,7 @@ async function againstOneQueue({ url }: ServerProcess, served: Served): Promise<
   async function jobsPerSecond(handled: Served, filled: readonly string[]): Promise<number> {
     const batch = Array.from({ length: 1000 }, (_, i) => ({ job: filled[i % filled.length], payload: {} }));
     for (let added = 0; added < jobs; added += batch.length) await client.enqueueMany(batch);
-    const worker = new Worker(client, { concurrency: 10, signals: false });
+    const worker = new Worker(client, { concurrency: 10, shutdownSignals: false });
     let [started, firstMs, lastMs] = [0, 0, 0];
     const handler = (): void => {
       if (++started === 1) firstMs = performance.now();

@@ -32,7 +32,9 @@ async function withWorker(
 ) {
   const { connect, Worker } = await import("@corvo/sdk");
   const client = connect({ url: server.url });
-  const worker = new Worker(client, { concurrency: 500, signals: false }).handle(queue, (_, job) => handler(job));
+  const worker = new Worker(client, { concurrency: 500, shutdownSignals: false }).handle(queue, (_, job) =>
+    handler(job),
+  );
   const running = worker.run();
   try {
     return await measure(client);

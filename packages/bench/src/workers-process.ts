@@ -8,6 +8,6 @@ process.on("disconnect", () => process.exit(0));
 for (let i = 0; i < Number(workers); i++) {
   const client = connect({ url });
   if (i % 10 === 9) await client.serverInfo(); // This starts the workers only as fast as the machine can connect them.
-  const options = { workerId: `bench-${process.pid}-${i}`, signals: false, onEvent() {} };
+  const options = { workerId: `bench-${process.pid}-${i}`, shutdownSignals: false, onEvent() {} };
   void new Worker(client, options).handle("bench.idle", () => {}).run();
 }

@@ -10,7 +10,7 @@ test("the clock stands still, and moves from deadline to deadline", async () => 
   await using server = await startServer();
   const startMs = server.now().getTime();
   const seenAtMs: number[] = [];
-  const worker = new Worker(server.client, { signals: false });
+  const worker = new Worker(server.client, { shutdownSignals: false });
   worker.handle(mail, async ({ to }, { job }) => {
     seenAtMs.push((await server.client.job(job.id)).startedAt!.getTime() - startMs);
     if (seenAtMs.length < 3) throw new Error(`${to} is busy`);

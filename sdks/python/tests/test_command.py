@@ -198,7 +198,7 @@ def test_every_option_of_a_worker_has_a_flag(monkeypatch, capsys) -> None:
     with pytest.raises(SystemExit):
         command.main()
     text = capsys.readouterr().out
-    options = corvo.Worker.__init__.__kwdefaults__.keys() - {"signals"}
+    options = corvo.Worker.__init__.__kwdefaults__.keys() - {"shutdown_signals"}
     assert [name for name in options if f"--{name.replace('_', '-')} " not in text] == []
 
 

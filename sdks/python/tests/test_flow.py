@@ -180,7 +180,7 @@ async def test_no_call_sends_an_option_that_the_server_would_ignore() -> None:
         async with corvo.connect(url) as client:
             scheduled = corvo.job(limited, schedule=corvo.Cron("@daily"))(lambda: None)
             with pytest.raises(corvo.CorvoError, match="does not support the option time_limit"):
-                await corvo.Worker(client, [scheduled], schedule_set="app", signals=False).run()
+                await corvo.Worker(client, [scheduled], schedule_set="app", shutdown_signals=False).run()
             methods.clear()
             features.append("flow")
             await asyncio.gather(*(client.with_options(tries=2).enqueue(summarize, doc) for _ in range(20)))

@@ -37,7 +37,7 @@ async def test_a_result_at_the_shutdown_deadline_is_sent(client: corvo.Client, q
 
     await client.enqueue(last, None)
     events = Events()
-    worker = corvo.Worker(client, [last], concurrency=1, shutdown_timeout=0, signals=False, on_event=events)
+    worker = corvo.Worker(client, [last], concurrency=1, shutdown_timeout=0, shutdown_signals=False, on_event=events)
     await worker.run()
     assert events.types() == ["started", "acked"]
 
@@ -70,7 +70,7 @@ async def test_only_the_handler_can_discard_a_job_after_a_shutdown(client: corvo
     loop = asyncio.get_running_loop()
     added = await client.enqueue(slow, None)
     around = discarding if who == "around_job" else None
-    worker = corvo.Worker(client, [slow], shutdown_timeout=0, signals=False, around_job=around)
+    worker = corvo.Worker(client, [slow], shutdown_timeout=0, shutdown_signals=False, around_job=around)
     if who == "middleware":
         worker.use(middleware)
     await worker.run()
@@ -118,7 +118,7 @@ async def test_a_step_chooses_the_outcome_at_a_shutdown(
 
     definition = corvo.job(queue)(blocking if where == "thread" else handler)
     added = await client.enqueue(definition, None)
-    worker = corvo.Worker(client, [definition], shutdown_timeout=30 if "refused" in where else 0, signals=False)
+    worker = corvo.Worker(client, [definition], shutdown_timeout=30 if "refused" in where else 0, shutdown_signals=False)
     await worker.run()
     assert (await client.job(added.id)).state == state
 
@@ -566,7 +566,7 @@ async def test_a_refused_worker_ends_with_an_error(queue: str) -> None:
     with FakeServer(lambda path, request: Code.UNAUTHENTICATED) as url:
         async with corvo.connect(url) as client:
             with pytest.raises(corvo.UnauthenticatedError):
-                await corvo.Worker(client, [nothing], signals=False).run()
+                await corvo.Worker(client, [nothing], shutdown_signals=False).run()
 
 
 async def test_wrong_options_are_refused_at_once(client: corvo.Client, queue: str) -> None:

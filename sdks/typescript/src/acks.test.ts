@@ -61,7 +61,7 @@ test("a result of the last moment of a shutdown is sent, even if that takes anot
   server.worker = { release: () => ({}) };
   const events = new Events();
   const client = fakeClient(server, { backoff: { baseMs: 3_600_000, capMs: 3_600_000 } });
-  const worker = new Worker(client, { signals: false, shutdownTimeoutMs: 0, onEvent: events.onEvent });
+  const worker = new Worker(client, { shutdownSignals: false, shutdownTimeoutMs: 0, onEvent: events.onEvent });
   // The first job finishes in the turn of the event loop before the worker gives up the second.
   worker.handle("q", (n, { signal }) => {
     if (n === 2) worker.stop();

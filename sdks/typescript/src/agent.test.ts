@@ -16,7 +16,7 @@ afterAll(async () => {
 
 test("an agent goes on, asks a person, is sent back with a note, and is done; every iteration is on record", async () => {
   const events = new Events();
-  const worker = new Worker(client, { signals: false, onEvent: events.onEvent });
+  const worker = new Worker(client, { shutdownSignals: false, onEvent: events.onEvent });
   const seen: unknown[] = [];
   worker.handle<{ goal: string }, { answer: string }>("agents.sdk", (payload, { job }) => {
     seen.push([job.agent?.iteration, job.agent?.totalCostUsd, job.checkpoint, job.revisionNote, payload.goal]);
@@ -138,7 +138,7 @@ test("an approval policy holds what costs too much", async () => {
 });
 
 test("a deeply nested job records more paid steps at once than one update may have", async () => {
-  const worker = new Worker(client, { signals: false });
+  const worker = new Worker(client, { shutdownSignals: false });
   worker.handle<number, unknown>("nested", async (depth, { call, step }) => {
     if (depth < 10) return await call("child", "nested", depth + 1);
     const steps = Array.from({ length: 120 }, (_, i) => step(`s${i}`, ({ usage }) => usage({ costUsd: 0.01 })));

@@ -12,7 +12,7 @@ test("a worker does its jobs and stops while fake timers stand still", async () 
   });
   vi.useFakeTimers();
   // Its last fetch would wait longer than the test may take.
-  const worker = new Worker(client, { signals: false, waitMs: 60_000 }).handle("q", (n) => n);
+  const worker = new Worker(client, { shutdownSignals: false, waitMs: 60_000 }).handle("q", (n) => n);
   const running = worker.run();
   expect([await client.call("q", 1), await client.call("q", 2)]).toEqual([1, 2]);
   worker.stop();

@@ -11,7 +11,7 @@ afterAll(() => server.end());
 
 test("finished: the result of a job that ends while one waits, of one that has ended, and what became of one that failed", async () => {
   const client = connect({ url: server.url });
-  const worker = new Worker(client, { signals: false });
+  const worker = new Worker(client, { shutdownSignals: false });
   worker.handle<{ n: number }, { twice: number }>("double", ({ n }) => {
     if (n < 0) throw new Error("too small");
     return { twice: 2 * n };
@@ -75,7 +75,7 @@ describe("the stream that waiters share", () => {
     onTestFinished(() => timers.mockRestore());
   }
   function echo(client: CorvoClient): void {
-    const worker = new Worker(client, { signals: false, concurrency: 500 }).handle("q", (n) => n);
+    const worker = new Worker(client, { shutdownSignals: false, concurrency: 500 }).handle("q", (n) => n);
     const running = worker.run();
     onTestFinished(() => {
       worker.stop();

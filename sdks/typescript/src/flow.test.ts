@@ -130,7 +130,7 @@ const calls: Record<string, (client: CorvoClient, options: Pick<EnqueueOptions, 
   commit: (client, options) => client.commit("j", { jobs: [{ job: "q", payload: 1, options }] }),
   "schedules.put": (client, job) => client.schedules.put("n", "@daily", "q", 1, { job }),
   "a declared schedule": (client, options) =>
-    new Worker(client, { scheduleSet: "app", signals: false })
+    new Worker(client, { scheduleSet: "app", shutdownSignals: false })
       .handle(defineJob<number>("q", { ...options, schedule: { cron: "@daily", payload: 1 } }), () => {})
       .run(),
 };

@@ -18,7 +18,7 @@ test("heartbeats that a server does not answer go to the next one", async () => 
     url: [`http://127.0.0.1:${await listen(silent)}`, `http://127.0.0.1:${await listen(next)}`],
   });
   onTestFinished(client.close);
-  const worker = new Worker(client, { signals: false, leaseSeconds: 3, onEvent: () => {} });
+  const worker = new Worker(client, { shutdownSignals: false, leaseSeconds: 3, onEvent: () => {} });
   worker.handle("q", () => renewed.promise);
   expect(await during(worker, () => renewed.promise)).toBe("job_1");
 });

@@ -29,7 +29,7 @@ afterAll(async () => {
 
 function make(options: WorkerOptions = {}): { worker: Worker; events: Events } {
   const events = new Events();
-  return { worker: new Worker(client, { signals: false, onEvent: events.onEvent, ...options }), events };
+  return { worker: new Worker(client, { shutdownSignals: false, onEvent: events.onEvent, ...options }), events };
 }
 
 let queues = 0;

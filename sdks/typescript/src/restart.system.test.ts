@@ -21,7 +21,7 @@ test("workers ride over kill -9 of their server: every job is completed, none is
   // If a response with jobs is lost, their attempt fails when the lease ends, so the lease is as short as possible.
   const workers = clients.slice(1).map((own) => {
     const worker = new Worker(own, {
-      signals: false,
+      shutdownSignals: false,
       concurrency: 16,
       prefetch: 16,
       leaseSeconds: 3,
@@ -80,7 +80,7 @@ test("a worker waits for a server that is not there yet", async () => {
   await server.kill();
   const client = connect({ url: server.url, backoff: { baseMs: 10, capMs: 50 }, tries: 1_000 });
   const events = new Events();
-  const worker = new Worker(client, { signals: false, onEvent: events.onEvent }).handle("early", () => {});
+  const worker = new Worker(client, { shutdownSignals: false, onEvent: events.onEvent }).handle("early", () => {});
   const run = worker.run();
   expect(await events.until("connection_lost", 3)).toMatchObject(
     Array(3).fill({ during: "fetch", error: { reason: "UNAVAILABLE" } }),

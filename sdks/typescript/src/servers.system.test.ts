@@ -72,7 +72,7 @@ test("a 404 of a proxy, for example while its routes change, is an outage: the n
   const client = connect({ url: [`http://127.0.0.1:${(proxy.address() as AddressInfo).port}`, server.url] });
   try {
     const events = new Events();
-    const worker = new Worker(client, { signals: false, onEvent: events.onEvent }).handle("q", () => {});
+    const worker = new Worker(client, { shutdownSignals: false, onEvent: events.onEvent }).handle("q", () => {});
     await during(worker, async () => {
       await connect({ url: server.url }).enqueue("q", 1);
       await events.until("acked");
@@ -86,7 +86,10 @@ test("a 404 of a proxy, for example while its routes change, is an outage: the n
 
 const work = async (cluster: FakeCluster) => {
   const events = new Events();
-  const worker = new Worker(cluster.client(), { signals: false, onEvent: events.onEvent }).handle("q", () => {});
+  const worker = new Worker(cluster.client(), { shutdownSignals: false, onEvent: events.onEvent }).handle(
+    "q",
+    () => {},
+  );
   await during(worker, () => events.until("acked"));
   return events;
 };

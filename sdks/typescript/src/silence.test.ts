@@ -65,7 +65,7 @@ test("an acknowledgement moves from a node that answers PINGs but serves nothing
     one.acks.length > 0 ? never(signal) : frame!(one, signal),
   );
   const worker = new Worker(clientOf(cutOff, await node("b", {}, serving([]).frame)), {
-    signals: false,
+    shutdownSignals: false,
     onEvent(event) {
       if (event.type === "acked") acked.open("acked");
       if (event.type === "connection_lost" && !event.error.message.includes("another node"))
@@ -87,7 +87,7 @@ test("an idle worker outlasts a silence of several PINGs, and then works again",
     return never(signal);
   });
   const worker = new Worker(clientOf(only), {
-    signals: false,
+    shutdownSignals: false,
     onEvent({ type }) {
       if (type === "connection_lost" && ++losses === 3) only.mute = false;
     },

@@ -160,7 +160,7 @@ test("a handler goes on after the commit that has acknowledged its job", async (
 
 test("a worker whose client is closed ends with an error", async () => {
   const client = fakeClient({ frame: () => ({}) });
-  const worker = new Worker(client, { signals: false, onEvent: () => {} });
+  const worker = new Worker(client, { shutdownSignals: false, onEvent: () => {} });
   const run = worker.handle("q", () => {}).run();
   client.close();
   await expect(run).rejects.toMatchObject({ reason: "CANCELLED" });

@@ -84,7 +84,7 @@ test("a fetch without an answer is tried twelve times within a lease, however lo
   };
   const events = new Events();
   const client = fakeClient(server, { backoff: { baseMs: 1e9, capMs: 1e9 } });
-  const worker = new Worker(client, { signals: false, leaseSeconds: 3, onEvent: events.onEvent });
+  const worker = new Worker(client, { shutdownSignals: false, leaseSeconds: 3, onEvent: events.onEvent });
   worker.handle("q", () => {});
   await during(worker, () => events.until("connection_lost"));
   expect(events.of("connection_lost")[0].retryInMs).toBeLessThanOrEqual(250);

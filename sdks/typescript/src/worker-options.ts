@@ -57,7 +57,7 @@ export interface WorkerOptions {
    * is still running 1 second after the shutdown, the signal terminates it. A second signal, at least 1 second after
    * the first, terminates it at once. Default: true.
    */
-  signals?: boolean;
+  shutdownSignals?: boolean;
   /** How long each fetch request waits for a job when the queues are empty, 1 to 60,000 ms. Default: 20,000. */
   waitMs?: number;
   /**
@@ -92,7 +92,7 @@ const workerOptionNames: OptionNames<WorkerOptions> = {
   order: true,
   shutdownTimeoutMs: true,
   stuckGraceMs: true,
-  signals: true,
+  shutdownSignals: true,
   waitMs: true,
   onError: true,
   health: true,
@@ -174,7 +174,7 @@ export function resolveWorkerOptions(given: WorkerOptions): ResolvedWorkerOption
     order: checkedChoice("order", given.order ?? "fair", ["fair", "strict"]),
     shutdownTimeoutMs: checkedMs("shutdownTimeoutMs", given.shutdownTimeoutMs ?? 25_000, 0),
     stuckGraceMs: checkedMs("stuckGraceMs", given.stuckGraceMs ?? 30_000, 0),
-    signals: given.signals ?? true,
+    shutdownSignals: given.shutdownSignals ?? true,
     waitMs: within("waitMs", given.waitMs ?? 20_000, 1, 60_000),
     onError: given.onError,
     health: given.health === undefined ? undefined : healthAddress(given.health),

@@ -17,7 +17,7 @@ afterAll(async () => {
 
 function make(options: WorkerOptions = {}): { worker: Worker; events: Events } {
   const events = new Events();
-  return { worker: new Worker(client, { signals: false, onEvent: events.onEvent, ...options }), events };
+  return { worker: new Worker(client, { shutdownSignals: false, onEvent: events.onEvent, ...options }), events };
 }
 const queueNamed = async (name: string) => (await client.queues()).find((queue) => queue.name === name);
 
@@ -181,7 +181,7 @@ test("an acknowledgement that took effect and whose answer was lost counts once,
   const through = connect({ url: proxy.url, backoff: { baseMs: 1, capMs: 10 } });
   const events = new Events();
   const finish = gate();
-  const worker = new Worker(through, { signals: false, onEvent: events.onEvent }).handle(
+  const worker = new Worker(through, { shutdownSignals: false, onEvent: events.onEvent }).handle(
     "unheard",
     () => finish.promise,
   );

@@ -161,7 +161,7 @@ export class Worker {
       throw new Error("The worker has no handlers. Call worker.handle(job, handler) before run().");
     this.ran = true;
     this.loop.deliveries.keepContext();
-    const endSignals = this.options.signals ? stopOnSignal(this.stop) : undefined;
+    const endSignals = this.options.shutdownSignals ? stopOnSignal(this.stop) : undefined;
     const declaring = this.schedules.run(this.client, (error, retryInMs) =>
       this.emit({ type: "connection_lost", during: "schedules", error, retryInMs }),
     );

@@ -54,13 +54,13 @@ type workerOptions struct {
 	StuckGraceMs                            *float64
 	ScheduleSet                             *string
 	Order, WorkerID, Hostname, Health       *string
-	Signals                                 *bool
+	ShutdownSignals                         *bool
 }
 
 func (o workerOptions) list() []corvo.WorkerOption {
 	var list []corvo.WorkerOption
-	if o.Signals != nil {
-		list = append(list, corvo.WithSignals(*o.Signals))
+	if o.ShutdownSignals != nil {
+		list = append(list, corvo.WithShutdownSignals(*o.ShutdownSignals))
 	}
 	if o.StuckGraceMs != nil {
 		list = append(list, corvo.WithStuckGrace(ms(*o.StuckGraceMs)))

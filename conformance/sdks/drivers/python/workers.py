@@ -116,7 +116,7 @@ def verbs(
             clients[args.get("client", "main")],
             [handler(name, one) for one in args["handlers"]],
             on_event=told,
-            **{"signals": False, **keywords(args.get("options") or {})},
+            **{"shutdown_signals": False, **keywords(args.get("options") or {})},
         )
         workers[name] = worker
         task = asyncio.create_task(watch(name, worker))

@@ -323,7 +323,7 @@ class _WorkerProcess:
             self._worker = Worker(
                 self._client,
                 jobs,
-                signals=False,
+                shutdown_signals=False,
                 around_job=application.around_job,
                 on_event=self._on_event,
                 **hooks,

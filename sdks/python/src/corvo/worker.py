@@ -1,4 +1,4 @@
-"""The worker as applications see it: its handlers, its life cycle and its signals."""
+"""The worker as applications see it: its handlers, its life cycle and its shutdown signals."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class Worker:
         order: Literal["fair", "strict"] = "fair",
         shutdown_timeout: Duration = 25,
         stuck_grace: Duration = 30,
-        signals: bool = True,
+        shutdown_signals: bool = True,
         worker_id: str | None = None,
         hostname: str | None = None,
         health: str | None = None,
@@ -81,9 +81,9 @@ class Worker:
                 cancelled and the jobs are released. The default fits into Kubernetes' grace period of 30 seconds.
             stuck_grace: How long a cancelled handler may keep running before the worker reuses its slot and logs it.
                 `/livez` fails when as many handlers are stuck as the worker has slots.
-            signals: Whether `run` drains the worker at SIGTERM and SIGINT. The process then reacts to the signal as it
-                would without the worker, unless it ends by itself. A second signal, at least 1 s later, ends the
-                process at once. This works only in the main thread.
+            shutdown_signals: Whether `run` drains the worker at SIGTERM and SIGINT. The process then reacts to the
+                signal as it would without the worker, unless it ends by itself. A second signal, at least 1 s later,
+                ends the process at once. This works only in the main thread.
             worker_id, hostname: The names that the dashboard shows for this worker, each at most 255 bytes. Default:
                 `host:pid` and this machine's name.
             health: An address such as `:8081` at which to serve `/livez`, `/readyz` and `/metrics`. Default: off.
@@ -133,7 +133,7 @@ class Worker:
             self._schedules.add(job)
         self._on_event = on_event
         self._on_error = on_error
-        self._signals = signals
+        self._shutdown_signals = shutdown_signals
         self._lifespan = lifespan
         self._health_address = health
         self._health: Health | None = None
@@ -168,8 +168,8 @@ class Worker:
         return self
 
     async def __aenter__(self) -> Self:
-        """Runs the worker in a background task until the block is left. It does not handle signals."""
-        self._signals = False
+        """Runs the worker in a background task until the block is left. It does not handle SIGTERM or SIGINT."""
+        self._shutdown_signals = False
         self._task = asyncio.create_task(self.run())
         return self
 
@@ -208,7 +208,7 @@ class Worker:
         if self._loop is not None:
             raise RuntimeError("a worker can run only once; create a new Worker to run again")
         self._loop = asyncio.get_running_loop()
-        with stopping_signals(self.stop) if self._signals else nullcontext():
+        with stopping_signals(self.stop) if self._shutdown_signals else nullcontext():
             async with (
                 self._lifespan() if self._lifespan else nullcontext() as state,
                 self._schedules.declared(self._client._connection, self._stopping, self._options.tell),

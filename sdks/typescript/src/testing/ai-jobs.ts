@@ -51,7 +51,7 @@ export async function serveJobs() {
   /** Starts a worker for a new queue, and returns the queue's name. */
   function work(handler: (job: JobContext) => unknown): string {
     const queue = `agent-${++queues}`;
-    const worker = new Worker(client, { signals: false, concurrency: 20, onEvent() {} });
+    const worker = new Worker(client, { shutdownSignals: false, concurrency: 20, onEvent() {} });
     const running = worker.handle(queue, (_, job) => handler(job)).run();
     onTestFinished(() => {
       worker.stop();

@@ -33,5 +33,8 @@ export function serving(
 
 export function make(server: FakeServer, options: WorkerOptions = {}): { worker: Worker; events: Events } {
   const events = new Events();
-  return { worker: new Worker(fakeClient(server), { signals: false, onEvent: events.onEvent, ...options }), events };
+  return {
+    worker: new Worker(fakeClient(server), { shutdownSignals: false, onEvent: events.onEvent, ...options }),
+    events,
+  };
 }
