@@ -72,18 +72,40 @@ export interface BudgetLimits extends BudgetOptions {
   dailyUsd?: number;
   /** The limit in US dollars per job. */
   perJobUsd?: number;
+  /** Removes the limit per day. */
+  removeDailyUsd?: boolean;
+  /** Removes the limit per job. */
+  removePerJobUsd?: boolean;
   /** Whether exceeding the budget holds jobs (the default), rejects requests, or only emits an event. */
   onExceed?: OnExceed;
 }
 
 /** Manages spending limits, and reports token usage and cost. Use it as `client.budgets`. */
 export class Budgets extends BudgetsBase {
-  /** Creates or replaces the budget of a scope. If the new limit is higher, jobs that were held can run again. */
+  /**
+   * Creates or updates the budget of a scope. An update keeps the settings that you omit. If you raise a limit, the jobs
+   * that it was holding can run again.
+   */
   async set(scope: BudgetScope, limits: BudgetLimits): Promise<BudgetInfo> {
-    checkOptions("budgets.set", limits, { ...budgetOptionNames, dailyUsd: true, perJobUsd: true, onExceed: true });
-    const { dailyUsd, perJobUsd, onExceed } = limits;
+    checkOptions("budgets.set", limits, {
+      ...budgetOptionNames,
+      dailyUsd: true,
+      perJobUsd: true,
+      removeDailyUsd: true,
+      removePerJobUsd: true,
+      onExceed: true,
+    });
+    const { dailyUsd, perJobUsd, removeDailyUsd, removePerJobUsd, onExceed } = limits;
     for (const [name, usd] of Object.entries({ dailyUsd, perJobUsd })) if (usd !== undefined) checkedNumber(name, usd);
-    const request = { allNamespaces: limits.allNamespaces, ...scopeFields(scope), dailyUsd, perJobUsd, onExceed };
+    const request = {
+      allNamespaces: limits.allNamespaces,
+      ...scopeFields(scope),
+      dailyUsd,
+      perJobUsd,
+      removeDailyUsd,
+      removePerJobUsd,
+      onExceed,
+    };
     const { budget } = await this.caller.change(limits, (call, requestId) =>
       this.caller.stub(BudgetService).setBudget({ ...request, requestId }, call),
     );

@@ -74,16 +74,21 @@ class Budgets(BudgetsBase):
         tag: str | None = None,
         daily_usd: float | None = None,
         per_job_usd: float | None = None,
-        on_exceed: OnExceed = "hold",
+        remove_daily_usd: bool = False,
+        remove_per_job_usd: bool = False,
+        on_exceed: OnExceed | None = None,
         all_namespaces: bool = False,
         request_id: str | None = None,
     ) -> BudgetInfo:
-        """Creates or replaces a budget. If the new limit is higher, jobs that were held can run again.
+        """Creates or updates a budget. An update keeps the settings that you omit.
+
+        If you raise a limit, the jobs that it was holding can run again.
 
         Args:
             queue, tag: The queue, or the tag as `key:value`, whose jobs the budget covers. The default is all jobs.
-            daily_usd, per_job_usd: The limits in US dollars per UTC day and per job. Set at least one of them.
-            on_exceed: Whether exceeding the budget holds jobs, rejects requests, or only emits an event.
+            daily_usd, per_job_usd: The limits in US dollars per UTC day and per job. A new budget needs at least one.
+            remove_daily_usd, remove_per_job_usd: Removes one of the two limits.
+            on_exceed: Whether exceeding the budget holds jobs (the default), rejects requests, or only emits an event.
             all_namespaces: Makes all namespaces share a global or tag budget. Only the server's admin can do this.
         """
         scope, target = _scope(queue, tag)
@@ -92,6 +97,8 @@ class Budgets(BudgetsBase):
             target=target,
             daily_usd=daily_usd,
             per_job_usd=per_job_usd,
+            remove_daily_usd=remove_daily_usd,
+            remove_per_job_usd=remove_per_job_usd,
             on_exceed=on_exceed,
             all_namespaces=all_namespaces,
         )

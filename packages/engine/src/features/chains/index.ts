@@ -12,7 +12,7 @@ import {
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { asciiWord, eachJsonField, entityId, pageSize, refuse, toMessage } from "@corvo/protocol";
+import { asciiWord, eachJsonField, entityId, pageSize, refuse, toMessage, trimAscii } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { type DocumentEdit, readFacts } from "../../core/document.js";
 import { defineFeature, jobFlag, query } from "../../core/feature.js";
@@ -218,7 +218,10 @@ function resultFields(s: State, row: number, change: DocumentEdit | undefined): 
   return fields;
 }
 
-/** Builds the request for a step. Its payload has the passed fields, unless the step's own payload has the same names. */
+/**
+ * Builds the request for a step. Its payload has the passed fields, unless the step's own payload has the same names.
+ * A payload that is not an object goes into the field `payload`.
+ */
 function stepRequest(
   r: EnqueueRequestReader,
   next: ChainStepReader,
@@ -228,7 +231,9 @@ function stepRequest(
   const { buf } = r;
   const inherited = new Map(Object.entries(passed));
   const own: string[] = [];
-  if (next.payloadJsonEnd > next.payloadJsonStart)
+  const given = trimAscii(textOf(buf, next.payloadJsonStart, next.payloadJsonEnd));
+  if (given !== "" && given !== "null" && !given.startsWith("{")) own.push(`"payload":${given}`);
+  else if (given !== "")
     eachJsonField(buf, next.payloadJsonStart, next.payloadJsonEnd, (keyStart, keyEnd, valueStart, valueEnd) => {
       const key = textOf(buf, keyStart, keyEnd);
       own.push(`"${key}":${textOf(buf, valueStart, valueEnd)}`);
