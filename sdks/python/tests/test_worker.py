@@ -118,7 +118,9 @@ async def test_a_step_chooses_the_outcome_at_a_shutdown(
 
     definition = corvo.job(queue)(blocking if where == "thread" else handler)
     added = await client.enqueue(definition, None)
-    worker = corvo.Worker(client, [definition], shutdown_timeout=30 if "refused" in where else 0, shutdown_signals=False)
+    worker = corvo.Worker(
+        client, [definition], shutdown_timeout=30 if "refused" in where else 0, shutdown_signals=False
+    )
     await worker.run()
     assert (await client.job(added.id)).state == state
 
