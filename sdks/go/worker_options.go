@@ -47,7 +47,7 @@ func defaultWorkerOptions() workerOptions {
 		lease:           time.Minute,
 		wait:            20 * time.Second,
 		shutdownTimeout: 25 * time.Second,
-		signals:         true,
+		shutdownSignals: true,
 		workerID:        defaultWorkerID(hostname),
 		hostname:        hostname,
 		onEvent:         warnings(),
