@@ -62,7 +62,7 @@ def test_a_missing_server_says_how_to_install_it(monkeypatch: pytest.MonkeyPatch
     monkeypatch.delenv("CORVO_BIN")
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.chdir(tmp_path)
-    with pytest.raises(RuntimeError, match="Install the corvo-server package with pip.*macOS.*npm install.*WSL"):
+    with pytest.raises(RuntimeError, match=r"Install the corvo-server package with pip.*macOS.*npm install.*WSL"):
         DevServer()
 
 
