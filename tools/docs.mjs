@@ -10,8 +10,8 @@ Usage: npm run docs -- [flags]
   -h, --help    show this help
 
 Environment:
-  CORVO_DOCS_BASE     the path under which the site is hosted (default: /)
-  CORVO_SOURCE_URL    where links to source files lead, such as https://git.example.com/corvo/blob/main
+  CORVO_DOCS_BASE        the path under which the site is hosted (default: /)
+  CORVO_REPOSITORY_URL   where links to source files lead, such as https://git.example.com/corvo/blob/main
 `;
 
 main(

@@ -14,8 +14,9 @@ export function writeRecord(name, record) {
   writeFileSync(recordsUrl, `${JSON.stringify(ordered, null, 2)}\n`);
 }
 
-/** Returns the parts that have never run, or whose latest run did not pass. */
-export const findUnprovenParts = (records) => partNames.filter((name) => records[name]?.result !== "passed");
+/** Returns the parts that have never run, or whose latest run did not pass or has a commit that is not recent enough. */
+export const findUnprovenParts = (records, isRecentEnough) =>
+  partNames.filter((name) => records[name]?.result !== "passed" || !isRecentEnough(records[name].commit));
 
 /** Sorts parts: first those that have never run, then those that failed, and then the others, each by their age. */
 export function oldestFirst(names, records) {

@@ -55,11 +55,11 @@ test("parts without a pass come first and block a release, and the oldest pass f
   const pass = { commit: "abc", date: "2026-02-01T10:00:00Z", seconds: 600, elapsedSeconds: 700, result: "passed" };
   const passes = Object.fromEntries(partNames.map((name: string) => [name, pass]));
   passes.raft = { ...pass, date: "2026-01-01T10:00:00Z" };
-  expect(findUnprovenParts(passes)).toEqual([]);
+  expect(findUnprovenParts(passes, () => true)).toEqual([]);
   expect(describeOldestProof(passes)).toContain('"raft", which passed on 2026-01-01 at abc');
   expect(estimateSeconds(pass, 60)).toBe(160);
 
   const records = { ...passes, api: undefined, sdks: { ...pass, result: "timed out" } };
   expect(oldestFirst(partNames, records).slice(0, 3)).toEqual(["api", "sdks", "raft"]);
-  expect(findUnprovenParts(records)).toEqual(["sdks", "api"]);
+  expect(findUnprovenParts(records, () => true)).toEqual(["sdks", "api"]);
 });

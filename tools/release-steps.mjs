@@ -1,9 +1,14 @@
-// The commands of a release, in their order. tools/release.mjs runs or prints them.
-import { join } from "node:path";
+// The commands that publish a prepared release, in their order. tools/release.mjs runs them.
+import { basename, join } from "node:path";
 import { platforms, registrySubfolder, subfolderOf } from "./pack/platforms.mjs";
 
 /** The API of the newest release. `npm run lint` rejects changes that break its clients. */
 export const releasedApi = "proto/baseline/released.binpb";
+
+export const checksumsFile = "SHA256SUMS";
+export const notesFile = "RELEASE-NOTES.md";
+/** Names the version and the commit from which a release was prepared. */
+export const manifestFile = "release.json";
 
 /** Go finds the version of a module by a tag that begins with its folder. */
 const goModules = ["gen", "sdks/go", "sdks/go/corvootel"];
@@ -12,8 +17,8 @@ export const tagsOf = (version) => [`v${version}`, ...goModules.map((folder) => 
 
 const forEachPlatform = (fileOf) => Object.keys(platforms).map((name) => join(subfolderOf(name), fileOf(name)));
 
-/** The files that go to the registries. Each package comes after the packages that it depends on. */
-export const filesOf = (version) => ({
+/** The files of `npm run pack` that go to the registries. Each package comes after those that it depends on. */
+export const registryFilesOf = (version) => ({
   npm: [
     `corvo-sdk-${version}.tgz`,
     ...forEachPlatform((name) => `corvo-cli-${name}-${version}.tgz`),
@@ -27,42 +32,38 @@ export const filesOf = (version) => ({
   ],
 });
 
-/** Commands by the name of their step. Only the last step sends anything, so a failure before it can be undone. */
-export function stepsOf(version, folder, remote) {
-  const { npm, pypi } = filesOf(version);
-  const at = (file) => `${folder}/${file}`;
+/**
+ * Returns the commands by the name of their step. `files` are the names of all files in `folder`, and `repository` is a
+ * Git URL. Only the last step sends anything, so a failure before it can be undone.
+ */
+export function stepsOf(version, folder, files, repository) {
+  const { npm, pypi } = registryFilesOf(version);
+  const at = (file) => join(folder, basename(file));
   const tags = tagsOf(version);
+  const page = ["--repo", repository, "--verify-tag", "--title", `Corvo ${version}`, "--notes-file", at(notesFile)];
   return {
     "check the tools": [
       ["npm", "whoami"],
-      ["twine", "--version"],
-      ["git", "push", "--dry-run", remote, "HEAD"],
+      ["gh", "auth", "status"],
+      ["git", "push", "--dry-run", repository, `HEAD:refs/tags/${tags[0]}`],
     ],
-    "write the version and its API": [
-      ["node", "tools/lint-proto.mjs"], // against the release before
-      ["node", "tools/set-version.mjs", version],
-      ["node", "tools/generate.mjs", "openapi"],
-      ["buf", "build", "proto", "--exclude-source-info", "-o", releasedApi],
-    ],
-    "build and test the packages": [
-      ["node", "tools/pack.mjs", "--to", folder],
-      ["env", `CORVO_TEST_PACKAGES=${folder}`, "CORVO_PROVE_SECONDS=1", "vitest", "run", "conformance/install"],
+    "test the files": [
       ["twine", "check", ...pypi.map(at)],
+      ["node", "tools/build.mjs"], // The tests use the checkout's command line as their client.
+      ["env", `CORVO_TEST_RELEASE=${folder}`, "CORVO_PROVE_SECONDS=1", "vitest", "run", "conformance/install"],
     ],
-    "commit and tag": [
-      ["git", "commit", "--all", "--allow-empty", "-m", `release: ${version}`],
-      ...tags.map((tag) => ["git", "tag", "-m", `Corvo ${version}`, tag]),
-    ],
+    tag: tags.map((tag) => ["git", "tag", "-m", `Corvo ${version}`, tag]),
     publish: [
-      ...npm.map((file) => ["npm", "publish", "--access", "public", `./${at(file)}`]),
+      ...npm.map((file) => ["npm", "publish", "--access", "public", at(file)]),
       ["twine", "upload", "--skip-existing", ...pypi.map(at)],
-      ["git", "push", "--atomic", remote, "HEAD", ...tags],
+      ["git", "push", "--atomic", repository, ...tags],
+      ["gh", "release", "create", tags[0], ...page, ...files.map(at)],
     ],
   };
 }
 
 /** A command as a shell reads it. */
-export const lineOf = (command) => command.map((word) => (word.includes(" ") ? `"${word}"` : word)).join(" ");
+const lineOf = (command) => command.map((word) => (word.includes(" ") ? `"${word}"` : word)).join(" ");
 
 /** Runs commands until one fails. Its error lists what is left, because a registry takes no version twice. */
 export async function runAll(commands, run) {

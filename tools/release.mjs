@@ -1,66 +1,61 @@
-// npm run release: from a commit to packages on npm and PyPI and tags for Go.
+// npm run release: prepares the files of a release in a folder. With --publish, it uploads that folder.
 import { execFileSync } from "node:child_process";
-import { rmSync } from "node:fs";
-import { join } from "node:path";
-import { main, root, run } from "./lib.mjs";
-import { readJson } from "./pack/sbom.mjs";
-import { findUnprovenParts, readRecords } from "./proof-records.mjs";
-import { lineOf, runAll, stepsOf, tagsOf } from "./release-steps.mjs";
+import { readdirSync } from "node:fs";
+import { resolve } from "node:path";
+import { ensureBuilt, main, root, run } from "./lib.mjs";
+import { prepareRelease } from "./pack/release.mjs";
+import { version } from "./pack/sbom.mjs";
+import { checkApiBaseline, checkCheckout, checkFolder, describeCheckout } from "./release-checks.mjs";
+import { runAll, stepsOf } from "./release-steps.mjs";
 
-const help = `Publishes a version. It writes the version into every file, records the API for \`npm run lint\`, builds and tests the
-packages, commits and tags, uploads the packages to npm and PyPI, and pushes the commit with the tags of the Go modules.
+const help = `Prepares the release of the version in package.json. It writes the packages for every platform, the Helm chart, the
+files for operators, the documentation site, the SBOMs, the release notes and SHA256SUMS to a folder. It sends nothing
+and changes no file that Git tracks. "Publish a version" in CONTRIBUTING.md has the steps that come before it.
 
-Every part of \`npm run prove\` must have passed its latest long run.
-Without --publish, it only prints the commands that it would run.
+With --publish, it tests the folder that you have prepared, uploads its packages to npm and PyPI, pushes the tags,
+and creates the GitHub release. Every part of \`npm run prove\` must have passed since this version's data was recorded.
 
 Usage: npm run release -- [flags]
 
 Examples:
-  npm run release -- --version 0.5.0
-  npm run release -- --version 0.5.0 --publish
+  npm run release
+  npm run release -- --publish
 
-  --version X.Y.Z   the new version (default: that of package.json)
-  --publish         run the commands; needs \`npm login\`, twine with a PyPI token, and permission to push
-  --remote NAME     where the commit and the tags go (default: origin)
-  -h, --help        this text
+  --to FOLDER     the folder of the release, which replaces an earlier release there (default: .cache/release)
+  --publish       publish that folder; needs \`npm login\`, \`gh auth login\`, twine with a PyPI token, and permission to push
+  --remote NAME   the Git remote that gets the tags and the GitHub release (default: origin)
+  -h, --help      show this help
+
+Environment:
+  CORVO_REPOSITORY_URL   where links to the repository's files lead, such as https://github.com/OWNER/corvo/blob/v0.5.0
 `;
 
-const folder = ".cache/release";
-const current = readJson("package.json").version;
-const git = (...args) => execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim();
+async function prepare(folder, problems) {
+  const commit = describeCheckout();
+  await ensureBuilt();
+  await prepareRelease(folder, commit);
+  for (const problem of problems) console.error(`warning: ${problem}`);
+  const next = problems.length > 0 ? "--publish will fail until you fix the warnings" : "add --publish to publish it";
+  console.error(`Corvo ${version} is in ${folder}. Nothing was sent, and ${next}.`);
+}
 
-/** Why this version cannot be released from this checkout. */
-function obstacles(version) {
-  const taken = git("tag", "--list", ...tagsOf(version));
-  const unproven = findUnprovenParts(readRecords());
-  return [
-    ...(git("status", "--porcelain") === "" ? [] : ["the checkout has changes that are not committed"]),
-    ...(taken === "" ? [] : [`these tags exist already: ${taken.replaceAll("\n", ", ")}`]),
-    ...(unproven.length === 0 ? [] : [`some proofs have no recorded pass: run npm run prove -- ${unproven.join(" ")}`]),
-  ];
+function publish(folder, problems, remote) {
+  if (problems.length > 0) throw new Error(["Nothing was published.", ...problems].join("\n  "));
+  const repository = execFileSync("git", ["remote", "get-url", remote], { cwd: root, encoding: "utf8" }).trim();
+  return runAll(Object.values(stepsOf(version, folder, readdirSync(folder), repository)).flat(), run);
 }
 
 main(
-  async ({ version, publish, remote }) => {
-    // From 2.0.0 on, Go needs other paths of modules. PyPI and npm spell prereleases differently.
-    if (!/^[01](\.(0|[1-9]\d*)){2}$/.test(version))
-      throw new Error(`--version "${version}" must be three numbers like 0.5.0, and below 2.0.0`);
-    const steps = stepsOf(version, folder, remote);
-    const found = obstacles(version);
-    if (publish) {
-      if (found.length > 0) throw new Error(found.join("; "));
-      rmSync(join(root, folder), { recursive: true, force: true });
-      return runAll(Object.values(steps).flat(), run);
-    }
-    for (const [name, commands] of Object.entries(steps))
-      console.log([`# ${name}`, ...commands.map(lineOf)].join("\n"));
-    for (const obstacle of found) console.error(`warning: ${obstacle}`);
-    console.error("This was a dry run. Add --publish to run these commands.");
+  async (flags) => {
+    const folder = resolve(root, flags.to);
+    const problems = [...checkCheckout(version), ...checkApiBaseline()];
+    if (flags.publish) await publish(folder, [...problems, ...checkFolder(folder)], flags.remote);
+    else await prepare(folder, problems);
   },
   {
     help,
     options: {
-      version: { type: "string", default: current },
+      to: { type: "string", default: ".cache/release" },
       publish: { type: "boolean" },
       remote: { type: "string", default: "origin" },
     },

@@ -2,11 +2,8 @@ name: Release
 on:
   workflow_dispatch:
     inputs:
-      version:
-        description: The new version, such as 0.5.0
-        required: true
       publish:
-        description: Publish the packages and the tags. Otherwise this is a dry run.
+        description: Publish the release. Otherwise it is only prepared, and attached to this run.
         type: boolean
         default: false
 permissions:
@@ -26,15 +23,25 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/set-up
       - run: .ci/run
-      - run: python3 -m pip install --break-system-packages twine
-      - name: Release
+      - name: Prepare
+        run: |
+          version=$(jq -r .version package.json)
+          CORVO_REPOSITORY_URL="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/v$version" npm run release -- --to /tmp/release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: /tmp/release
+          compression-level: 0
+      - name: Publish
+        if: inputs.publish
         env:
-          VERSION: ${{ inputs.version }}
-          PUBLISH: ${{ inputs.publish && 'yes' || '' }}
+          GH_TOKEN: ${{ github.token }}
           NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           TWINE_USERNAME: __token__
           TWINE_PASSWORD: ${{ secrets.PYPI_TOKEN }}
         run: |
+          apt-get install --yes --no-install-recommends gh
+          python3 -m pip install --break-system-packages twine
           registry=$(npm config get registry)
           npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
-          npm run release -- --version "$VERSION" ${PUBLISH:+--publish}
+          npm run release -- --to /tmp/release --publish

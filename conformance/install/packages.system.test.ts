@@ -1,12 +1,13 @@
 // Tests what `npm run pack` builds, the way users install it: the executable, the container image's files, and the
 // packages for npm, PyPI and Go with their tutorials. These tests share a file so that the packages are built only once.
-// With CORVO_TEST_PACKAGES, they use the packages in that folder, which is how a release tests what it will upload.
+// A long proof prepares a whole release and tests its downloads. CORVO_TEST_RELEASE names a release to test instead,
+// which is how `npm run release -- --publish` tests what it will upload.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { freePort } from "../../packages/bench/src/free-port.js";
@@ -24,7 +25,9 @@ import { healthCheck, imageCommand } from "./image.js";
 import { npmInstall, npmTool } from "./npm-tools.js";
 
 const top = fs.mkdtempSync(join(tmpdir(), "corvo-install-"));
-const packages = resolve(root, process.env.CORVO_TEST_PACKAGES ?? join(top, "packages"));
+const release = resolve(root, process.env.CORVO_TEST_RELEASE ?? join(top, "release"));
+const hasRelease = longProof || process.env.CORVO_TEST_RELEASE !== undefined;
+const packages = join(top, "corvo-packages");
 const corvo = join(packages, "corvo");
 const { version } = JSON.parse(fs.readFileSync(`${root}package.json`, "utf8"));
 const newFolder = (): string => fs.mkdtempSync(join(top, "folder-"));
@@ -106,7 +109,7 @@ async function expectJobsToSurviveKill(command: string[], env: NodeJS.ProcessEnv
 async function installPortable(): Promise<string> {
   const folder = newFolder();
   const archives = ["cli", "sdk", "testing"].map((name) => join(packages, `corvo-${name}-${version}.tgz`));
-  await npmInstall(folder, ["--omit=optional", ...archives]);
+  await npmInstall(folder, hasRelease ? fs.globSync(`${packages}/portable/*.tgz`) : ["--omit=optional", ...archives]);
   expect(fs.readdirSync(join(folder, "node_modules/@corvo"))).toEqual(["cli", "sdk", "testing"]);
   return folder;
 }
@@ -127,18 +130,48 @@ test.runIf(!isLinuxX64 || longProof)("@corvo/cli for this machine keeps jobs thr
 
 describe.runIf(isLinuxX64)("the packages", () => {
   beforeAll(async () => {
-    if (process.env.CORVO_TEST_PACKAGES) return;
-    // `tools/pack.mjs` would first rebuild a checkout that has changed, while other tests are using the bundles.
+    // The commands in `tools` would first rebuild a checkout that has changed, while other tests are using the bundles.
     const { packAll } = await import(`${root}tools/pack/packages.mjs`);
-    await packAll(packages, longProof ? {} : { fast: true, platform: "linux-x64" });
-  }, 900_000);
+    const { prepareRelease } = await import(`${root}tools/pack/release.mjs`);
+    if (!hasRelease) return packAll(packages, { fast: true, platform: "linux-x64" });
+    if (!process.env.CORVO_TEST_RELEASE) await prepareRelease(release, "untagged");
+    for (const platform of ["linux-x64", "linux-arm64", "portable"]) {
+      const folder = platform === "linux-x64" ? packages : join(packages, platform);
+      fs.mkdirSync(folder);
+      const archive = join(release, `corvo-${version}-${platform}.tar.gz`);
+      execFileSync("tar", ["-xzf", archive, "-C", folder, "--strip-components=1"]);
+    }
+  }, 1_200_000);
 
-  test("include every file that a release uploads, and name Node in their licences and SBOM", async () => {
-    const { filesOf } = await import(`${root}tools/release-steps.mjs`);
-    const files = Object.values<string[]>(filesOf(version))
-      .flat()
-      .filter((file) => longProof || !file.includes("/"));
-    expect(fs.readdirSync(packages, { recursive: true })).toEqual(expect.arrayContaining(files));
+  describe.runIf(hasRelease)("of a release", () => {
+    const unpack = (archive: string, path: string) => succeed(["tar", "-xzOf", archive, path], process.env, release);
+
+    test("have checksums, and include every file that the notes name or that goes to a registry", async () => {
+      const { registryFilesOf } = await import(`${root}tools/release-steps.mjs`);
+      const uploads = Object.values<string[]>(registryFilesOf(version)).flat();
+      const notes = fs.readFileSync(join(release, "RELEASE-NOTES.md"), "utf8");
+      const named = [...notes.split("## Downloads")[1].matchAll(/^\| `(\S+)`/gm)].map(([, name]) => name);
+      const files = [...named, ...uploads.map((file) => basename(file)), "RELEASE-NOTES.md", "release.json"];
+      expect(fs.readdirSync(release).sort()).toEqual(files.sort());
+      const checked = await succeed(["sha256sum", "--check", "--strict", "SHA256SUMS"], process.env, release);
+      expect(checked.trim().split("\n")).toHaveLength(files.length - 1);
+    });
+
+    test("include a launcher for the registry, which depends on every executable", async () => {
+      const manifest = JSON.parse(await unpack(`corvo-cli-${version}.tgz`, "package/package.json"));
+      expect(manifest.optionalDependencies).toEqual({
+        "@corvo/cli-linux-x64": version,
+        "@corvo/cli-linux-arm64": version,
+      });
+    });
+
+    test("include the documentation site", async () => {
+      const page = await unpack(`corvo-docs-${version}.tar.gz`, "corvo-docs/get-started/install.html");
+      expect(page).toContain("<title>Install Corvo");
+    });
+  });
+
+  test("name Node in their licences and SBOM", async () => {
     expect(fs.readFileSync(`${corvo}-LICENSES.txt`, "utf8")).toContain("Node.js is licensed for use as follows");
     const { components } = JSON.parse(fs.readFileSync(`${corvo}-sbom.cdx.json`, "utf8"));
     expect(components.map(({ name }: { name: string }) => name)).toEqual(
@@ -172,15 +205,6 @@ describe.runIf(isLinuxX64)("the packages", () => {
       expect(newest("GLIBCXX_3.4")).toBeLessThanOrEqual(29); // Systems with glibc 2.34 have the library of GCC 11.
     },
   );
-
-  test.runIf(longProof)("include a launcher for the registry, which depends on every executable", async () => {
-    const archive = join(packages, `registry/corvo-cli-${version}.tgz`);
-    const manifest = JSON.parse(await succeed(["tar", "-xzOf", archive, "package/package.json"], process.env));
-    expect(manifest.optionalDependencies).toEqual({
-      "@corvo/cli-linux-x64": version,
-      "@corvo/cli-linux-arm64": version,
-    });
-  });
 
   describe.runIf(longProof)("for Linux on ARM64, under qemu-user", () => {
     const folder = join(packages, "linux-arm64");
@@ -415,7 +439,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
     }
     type Machine = Awaited<ReturnType<typeof newMachine>>;
 
-    async function follow(name: string, { bin, folder, env }: Machine, before = "true") {
+    async function follow(name: string, { bin, folder, env }: Machine, before = "true", home = top) {
       const page = readPage(`docs/get-started/${name}.md`);
       const terminal = new Terminal(page.path, folder, env);
       await terminal.run({ language: "sh", line: 0, mode: "run", code: before });
@@ -427,7 +451,7 @@ describe.runIf(isLinuxX64)("the packages", () => {
           continue;
         }
         const code = block.code
-          .replaceAll(/(~|\$HOME)\/corvo-packages/g, packages)
+          .replaceAll(/(~|\$HOME)(?=\/corvo-packages|$)/gm, home)
           .replace(/^sudo (.*) \/usr\/local\/bin\//, `$1 ${bin}`);
         const isWorker = block.mode === "background" && block.output !== undefined;
         const isServer = block.mode === "background" && !isWorker;
@@ -507,11 +531,19 @@ describe.runIf(isLinuxX64)("the packages", () => {
       await succeed(["sh", "-c", steps], env, folder);
     }, 900_000);
 
-    // The tutorials above already run each of this page's commands.
-    test.runIf(longProof)("on installing works", async () => {
-      const machine = await newMachine({ ...(await npm()), python3: python3(), go: which("go") });
-      await follow("install", machine, "npm init -y; go mod init app; python3 -m venv .venv; . .venv/bin/activate");
-    });
+    // Without a release, the tutorials above still run this page's commands for each language.
+    test.runIf(hasRelease)(
+      "on installing works with nothing but the downloads of a release",
+      async () => {
+        const tools = Object.fromEntries(["go", "grep", "gzip", "sha256sum", "tar"].map((name) => [name, which(name)]));
+        const machine = await newMachine({ ...(await npm()), ...tools, python3: python3() });
+        for (const file of ["SHA256SUMS", `corvo-${version}-linux-x64.tar.gz`])
+          fs.symlinkSync(join(release, file), join(machine.folder, file));
+        const before = "npm init -y; go mod init app; python3 -m venv .venv; . .venv/bin/activate";
+        await follow("install", machine, before, newFolder());
+      },
+      900_000,
+    );
   });
 });
 

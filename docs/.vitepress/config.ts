@@ -8,7 +8,7 @@ import { type DefaultTheme, defineConfig, type MarkdownRenderer } from "vitepres
 const root = new URL("../../", import.meta.url);
 
 /** Links to source files lead here, for example to `https://git.example.com/corvo/blob/main`. Without it, they become plain text. */
-const sourceUrl = process.env.CORVO_SOURCE_URL;
+const sourceUrl = process.env.CORVO_REPOSITORY_URL;
 
 const pagePatterns = [
   "docs/**/*.md",

@@ -1,5 +1,5 @@
 // Writes the Go modules in the layout of a module proxy (https://go.dev/ref/mod#goproxy-protocol), so that `go get`
-// can install them from a folder. A release does not use this folder, because Go then finds the modules by their tags.
+// can install them from a folder. Without that folder, Go finds the modules of a release by their tags.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";

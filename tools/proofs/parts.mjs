@@ -123,8 +123,7 @@ export const parts = {
     files: /^conformance\/outbox\//,
   },
   install: {
-    about:
-      "the executables (ARM64 under qemu), the packages for npm, PyPI and Go, the container image, and the tutorials",
+    about: "a prepared release: its executables (ARM64 under qemu), packages, chart and site, and the tutorials",
     files: /^conformance\/install\//,
     longOnly: true,
   },
