@@ -1,5 +1,5 @@
 // Follows docs/operations/kubernetes.md with the page's own values and commands, against a real Kubernetes API server.
-import { symlinkSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
@@ -19,7 +19,8 @@ test("the chart can be installed, upgraded, enlarged and uninstalled as document
   timeout: 900_000,
 }, async (context) => {
   const folder = temporaryDirectory();
-  symlinkSync(join(root, "deploy"), join(folder, "deploy"));
+  const { packOperatorFiles } = await import(`${root}tools/pack/release.mjs`);
+  await packOperatorFiles(folder);
   const shell = await startKubernetes(context, folder);
   const save = (name: string, content: object) => writeFileSync(join(folder, name), JSON.stringify(content));
   const list = async (kind: string, field: string) =>
