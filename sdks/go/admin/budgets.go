@@ -50,17 +50,22 @@ const (
 	ExceedAlert  OnExceed = "alert_only" // The server only emits an event.
 )
 
-// Budget holds the limits of a budget in US dollars, each from 0 to 1,000,000. Set at least one of them.
+// Budget holds the limits of a budget in US dollars, each from 0 to 1,000,000. A new budget needs at least one of them.
 type Budget struct {
-	// DailyUSD is the limit per UTC day, or nil for no limit.
+	// DailyUSD is the limit per UTC day, or nil to leave it as it is.
 	DailyUSD *float64
-	// PerJobUSD is the limit per job, or nil for no limit.
+	// PerJobUSD is the limit per job, or nil to leave it as it is.
 	PerJobUSD *float64
-	// OnExceed says what happens when a limit is exceeded. The default is [ExceedHold].
+	// RemoveDailyUSD removes the limit per day.
+	RemoveDailyUSD bool
+	// RemovePerJobUSD removes the limit per job.
+	RemovePerJobUSD bool
+	// OnExceed says what happens when a limit is exceeded. The default for a new budget is [ExceedHold].
 	OnExceed OnExceed
 }
 
-// Set creates or replaces the budget of a scope. If the new limit is higher, jobs that were held can run again.
+// Set creates or updates the budget of a scope. An update keeps the settings that you omit. If you raise a limit, the
+// jobs that it was holding can run again.
 func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, options ...corvo.CallOption) error {
 	check := new(convert.Check)
 	if scope.kind == "queue" {
@@ -68,6 +73,7 @@ func (b *Budgets) Set(ctx context.Context, scope BudgetScope, budget Budget, opt
 	}
 	_, err := checkedCall(ctx, b.c, check, b.c.rpc.budget.SetBudget, &corvov1.SetBudgetRequest{
 		Scope: scope.kind, Target: scope.target, DailyUsd: budget.DailyUSD, PerJobUsd: budget.PerJobUSD,
+		RemoveDailyUsd: budget.RemoveDailyUSD, RemovePerJobUsd: budget.RemovePerJobUSD,
 		OnExceed: string(budget.OnExceed), Namespace: scope.namespace, AllNamespaces: scope.allNamespaces,
 	}, options...)
 	return err
