@@ -5,12 +5,17 @@ import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { helm } from "../conformance/deploy/programs.js";
+import {
+  checksumsOf,
+  dockerfileForPackages,
+  packOperatorFiles,
+  prepareRelease,
+  releaseNotes,
+} from "./pack/release.mjs";
 
 const load = (path: string) => import(new URL(path, import.meta.url).href);
 const { runAll, stepsOf } = await load("release-steps.mjs");
 const { checkApiBaseline, checkCheckout, checkFolder, describeCheckout } = await load("release-checks.mjs");
-const { checksumsOf, dockerfileForPackages, packOperatorFiles, prepareRelease, releaseNotes } =
-  await load("pack/release.mjs");
 const { partNames } = await load("proofs/parts.mjs");
 
 const temporary = mkdtempSync(join(tmpdir(), "corvo-release-test-"));
