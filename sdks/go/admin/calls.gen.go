@@ -1078,8 +1078,8 @@ type NamespaceOptions struct {
 	Restore bool
 }
 
-// CreateNamespace creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a
-// deleted namespace of that name still has API keys or data.
+// CreateNamespace creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it
+// belongs to a deleted namespace and you have not set `Restore`.
 //
 // name: The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do not start or
 // end with a dash.
@@ -1093,8 +1093,7 @@ func (g *Access) CreateNamespace(ctx context.Context, name string, o NamespaceOp
 }
 
 // DeleteNamespace deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so
-// Corvo does not give its name to a new namespace while any of them remain. You cannot delete the `default`
-// namespace.
+// Corvo does not give its name to a new namespace. You cannot delete the `default` namespace.
 //
 // name: The name of the namespace.
 func (g *Access) DeleteNamespace(ctx context.Context, name string, options ...corvo.CallOption) error {
@@ -1846,7 +1845,7 @@ func (g *Webhooks) SetCallbackSecret(ctx context.Context, secret string, options
 
 // ServerInfo is a server's version and limits.
 type ServerInfo struct {
-	// ServerVersion is the server's version, for example `0.4.0`.
+	// ServerVersion is the server's version, for example `0.5.0`.
 	ServerVersion string
 
 	// APIVersion is the version of the API that the server implements.

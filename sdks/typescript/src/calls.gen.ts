@@ -358,8 +358,8 @@ export class AccessBase {
   }
 
   /**
-   * Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace
-   * of that name still has API keys or data.
+   * Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a
+   * deleted namespace and you have not set `restore`.
    *
    * @param name The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do not
    * start or end with a dash.
@@ -376,7 +376,7 @@ export class AccessBase {
 
   /**
    * Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
-   * give its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+   * give its name to a new namespace. You cannot delete the `default` namespace.
    *
    * @param name The name of the namespace.
    */

@@ -79,7 +79,7 @@ export type BulkAction = "retry" | "delete" | "cancel" | "move" | "requeue" | "c
 
 /** A server's version and limits. */
 export interface ServerInfo {
-  /** The server's version, for example `0.4.0`. */
+  /** The server's version, for example `0.5.0`. */
   serverVersion: string;
   /** The version of the API that the server implements. */
   apiVersion: string;

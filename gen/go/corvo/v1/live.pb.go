@@ -196,7 +196,7 @@ type WatchResponse struct {
 	Whole bool `protobuf:"varint,1,opt,name=whole,proto3" json:"whole,omitempty"`
 	// The server's current time.
 	Now *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=now,proto3" json:"now,omitempty"`
-	// The server's version, for example `0.4.0`.
+	// The server's version, for example `0.5.0`.
 	ServerVersion string `protobuf:"bytes,3,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
 	// The name of the leader. It is empty if the cluster has no leader, in which case writes are rejected.
 	LeaderId string `protobuf:"bytes,4,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`

@@ -5705,7 +5705,7 @@ func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
 // A server's version and limits.
 type GetServerInfoResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The server's version, for example `0.4.0`.
+	// The server's version, for example `0.5.0`.
 	ServerVersion string `protobuf:"bytes,1,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
 	// The version of the API that the server implements.
 	ApiVersion string `protobuf:"bytes,2,opt,name=api_version,json=apiVersion,proto3" json:"api_version,omitempty"`

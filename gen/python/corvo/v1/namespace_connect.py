@@ -51,15 +51,15 @@ class NamespaceService(Protocol):
 
     async def create_namespace(self, request: CreateNamespaceRequest, ctx: RequestContext[CreateNamespaceRequest, CreateNamespaceResponse], /) -> CreateNamespaceResponse:
         """
-        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-        name still has API keys or data.
+        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+        namespace and you have not set `restore`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def delete_namespace(self, request: DeleteNamespaceRequest, ctx: RequestContext[DeleteNamespaceRequest, DeleteNamespaceResponse], /) -> DeleteNamespaceResponse:
         """
         Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+        its name to a new namespace. You cannot delete the `default` namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -220,8 +220,8 @@ class NamespaceServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> CreateNamespaceResponse:
         """
-        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-        name still has API keys or data.
+        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+        namespace and you have not set `restore`.
         """
         return await self.execute_unary(
             request=request,
@@ -245,7 +245,7 @@ class NamespaceServiceClient(ConnectClient):
     ) -> DeleteNamespaceResponse:
         """
         Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+        its name to a new namespace. You cannot delete the `default` namespace.
         """
         return await self.execute_unary(
             request=request,
@@ -323,15 +323,15 @@ class NamespaceServiceSync(Protocol):
 
     def create_namespace(self, request: CreateNamespaceRequest, ctx: RequestContext[CreateNamespaceRequest, CreateNamespaceResponse], /) -> CreateNamespaceResponse:
         """
-        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-        name still has API keys or data.
+        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+        namespace and you have not set `restore`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def delete_namespace(self, request: DeleteNamespaceRequest, ctx: RequestContext[DeleteNamespaceRequest, DeleteNamespaceResponse], /) -> DeleteNamespaceResponse:
         """
         Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+        its name to a new namespace. You cannot delete the `default` namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -490,8 +490,8 @@ class NamespaceServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> CreateNamespaceResponse:
         """
-        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-        name still has API keys or data.
+        Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+        namespace and you have not set `restore`.
         """
         return self.execute_unary(
             request=request,
@@ -515,7 +515,7 @@ class NamespaceServiceClientSync(ConnectClientSync):
     ) -> DeleteNamespaceResponse:
         """
         Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+        its name to a new namespace. You cannot delete the `default` namespace.
         """
         return self.execute_unary(
             request=request,

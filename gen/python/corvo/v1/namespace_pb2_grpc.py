@@ -78,8 +78,8 @@ class NamespaceServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def CreateNamespace(self, request, context):
-        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-        name still has API keys or data.
+        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+        namespace and you have not set `restore`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -87,7 +87,7 @@ class NamespaceServiceServicer:
 
     def DeleteNamespace(self, request, context):
         """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-        its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+        its name to a new namespace. You cannot delete the `default` namespace.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -599,8 +599,8 @@ class AccessBase(Calls):
         return result
 
     async def create_namespace(self, name: str, *, shard: int | None = None, restore: bool | None = None, request_id: str | None = None) -> None:
-        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted
-        namespace of that name still has API keys or data.
+        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a
+        deleted namespace and you have not set `restore`.
 
         Args:
             name: The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do
@@ -622,7 +622,7 @@ class AccessBase(Calls):
 
     async def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
         """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
-        give its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+        give its name to a new namespace. You cannot delete the `default` namespace.
 
         Args:
             name: The name of the namespace.
@@ -2673,8 +2673,8 @@ class SyncAccessBase(SyncCalls):
         return run(self._calls.namespaces())
 
     def create_namespace(self, name: str, *, shard: int | None = None, restore: bool | None = None, request_id: str | None = None) -> None:
-        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted
-        namespace of that name still has API keys or data.
+        """Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a
+        deleted namespace and you have not set `restore`.
 
         Args:
             name: The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do
@@ -2691,7 +2691,7 @@ class SyncAccessBase(SyncCalls):
 
     def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
         """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
-        give its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+        give its name to a new namespace. You cannot delete the `default` namespace.
 
         Args:
             name: The name of the namespace.

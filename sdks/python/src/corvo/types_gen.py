@@ -106,7 +106,7 @@ class ServerInfo:
     """A server's version and limits.
 
     Attributes:
-        server_version: The server's version, for example `0.4.0`.
+        server_version: The server's version, for example `0.5.0`.
         api_version: The version of the API that the server implements.
         payload_bytes_max: The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If
             it is 0, only the 16 MiB limit on requests applies.

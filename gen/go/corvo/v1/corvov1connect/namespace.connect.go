@@ -56,11 +56,11 @@ const (
 type NamespaceServiceClient interface {
 	// Returns all namespaces, sorted by name. Callers outside the `default` namespace see only their own namespace.
 	ListNamespaces(context.Context, *connect.Request[v1.ListNamespacesRequest]) (*connect.Response[v1.ListNamespacesResponse], error)
-	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-	// name still has API keys or data.
+	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
 	// Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-	// its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+	// its name to a new namespace. You cannot delete the `default` namespace.
 	DeleteNamespace(context.Context, *connect.Request[v1.DeleteNamespaceRequest]) (*connect.Response[v1.DeleteNamespaceResponse], error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *connect.Request[v1.GetNamespaceRateLimitRequest]) (*connect.Response[v1.GetNamespaceRateLimitResponse], error)
@@ -152,11 +152,11 @@ func (c *namespaceServiceClient) SetNamespaceRateLimit(ctx context.Context, req 
 type NamespaceServiceHandler interface {
 	// Returns all namespaces, sorted by name. Callers outside the `default` namespace see only their own namespace.
 	ListNamespaces(context.Context, *connect.Request[v1.ListNamespacesRequest]) (*connect.Response[v1.ListNamespacesResponse], error)
-	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-	// name still has API keys or data.
+	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
 	// Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-	// its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+	// its name to a new namespace. You cannot delete the `default` namespace.
 	DeleteNamespace(context.Context, *connect.Request[v1.DeleteNamespaceRequest]) (*connect.Response[v1.DeleteNamespaceResponse], error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *connect.Request[v1.GetNamespaceRateLimitRequest]) (*connect.Response[v1.GetNamespaceRateLimitResponse], error)

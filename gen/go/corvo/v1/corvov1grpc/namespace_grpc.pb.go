@@ -40,11 +40,11 @@ const (
 type NamespaceServiceClient interface {
 	// Returns all namespaces, sorted by name. Callers outside the `default` namespace see only their own namespace.
 	ListNamespaces(ctx context.Context, in *ListNamespacesRequest, opts ...grpc.CallOption) (*ListNamespacesResponse, error)
-	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-	// name still has API keys or data.
+	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+	// namespace and you have not set `restore`.
 	CreateNamespace(ctx context.Context, in *CreateNamespaceRequest, opts ...grpc.CallOption) (*CreateNamespaceResponse, error)
 	// Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-	// its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+	// its name to a new namespace. You cannot delete the `default` namespace.
 	DeleteNamespace(ctx context.Context, in *DeleteNamespaceRequest, opts ...grpc.CallOption) (*DeleteNamespaceResponse, error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(ctx context.Context, in *GetNamespaceRateLimitRequest, opts ...grpc.CallOption) (*GetNamespaceRateLimitResponse, error)
@@ -120,11 +120,11 @@ func (c *namespaceServiceClient) SetNamespaceRateLimit(ctx context.Context, in *
 type NamespaceServiceServer interface {
 	// Returns all namespaces, sorted by name. Callers outside the `default` namespace see only their own namespace.
 	ListNamespaces(context.Context, *ListNamespacesRequest) (*ListNamespacesResponse, error)
-	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-	// name still has API keys or data.
+	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *CreateNamespaceRequest) (*CreateNamespaceResponse, error)
 	// Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-	// its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+	// its name to a new namespace. You cannot delete the `default` namespace.
 	DeleteNamespace(context.Context, *DeleteNamespaceRequest) (*DeleteNamespaceResponse, error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *GetNamespaceRateLimitRequest) (*GetNamespaceRateLimitResponse, error)

@@ -112,7 +112,7 @@ export type WatchResponse = Message<"corvo.v1.WatchResponse"> & {
   now?: Timestamp | undefined;
 
   /**
-   * The server's version, for example `0.4.0`.
+   * The server's version, for example `0.5.0`.
    *
    * @generated from field: string server_version = 3;
    */

@@ -514,8 +514,8 @@ export const NamespaceService: GenService<{
     output: typeof ListNamespacesResponseSchema;
   },
   /**
-   * Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if a deleted namespace of that
-   * name still has API keys or data.
+   * Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
+   * namespace and you have not set `restore`.
    *
    * @generated from rpc corvo.v1.NamespaceService.CreateNamespace
    */
@@ -526,7 +526,7 @@ export const NamespaceService: GenService<{
   },
   /**
    * Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-   * its name to a new namespace while any of them remain. You cannot delete the `default` namespace.
+   * its name to a new namespace. You cannot delete the `default` namespace.
    *
    * @generated from rpc corvo.v1.NamespaceService.DeleteNamespace
    */

@@ -3708,7 +3708,7 @@ export const GetServerInfoRequestSchema: GenMessage<GetServerInfoRequest> = /*@_
  */
 export type GetServerInfoResponse = Message<"corvo.v1.GetServerInfoResponse"> & {
   /**
-   * The server's version, for example `0.4.0`.
+   * The server's version, for example `0.5.0`.
    *
    * @generated from field: string server_version = 1;
    */
