@@ -1,7 +1,10 @@
-import { EntryWriter } from "@corvo/protocol";
+import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { EntryWriter, Verb } from "@corvo/protocol";
 import { OtherVersion } from "@corvo/protocol/formats";
 import { expect, test } from "vitest";
-import { Engine } from "../src/index.js";
+import { encode } from "../src/core/tables/bytes.js";
+import { readCopy } from "../src/features/undelete/copies.js";
+import { Engine, type OfferedJob } from "../src/index.js";
 import { Bench, stream } from "./kit.js";
 
 const optionsOf = (levelMax: number) => ({ ...new Bench().options, levelMax });
@@ -34,4 +37,17 @@ test("a snapshot has the level of the moment when it was taken", async () => {
   expect((await Engine.restore(optionsOf(1), stream(before))).level).toBe(1);
   expect((await Engine.restore(optionsOf(2), stream(after))).level).toBe(2);
   await expect(Engine.restore(optionsOf(1), stream(after))).rejects.toThrow(OtherVersion);
+});
+
+test.each([1, 2])("a copy for undelete has the level %i of its data, whatever the program supports", (level) => {
+  const copies: Uint8Array[] = [];
+  const collector = { offer: ({ copy }: OfferedJob) => void copies.push(copy()!), undeleted() {}, recordsOf: () => [] };
+  const engine = new Engine({ ...optionsOf(2), collector });
+  const entry = new EntryWriter().start(1, level);
+  const body = encode(EnqueueRequestSchema, { queue: "mail" });
+  entry.add({ verb: Verb.ENQUEUE, flags: 0, namespace: "", principal: "", requestHash: undefined, body });
+  engine.apply(entry.finish(), 1, 1);
+  engine.offerAllJobs();
+  expect(readCopy(copies[0], level)).toBeDefined();
+  expect(readCopy(copies[0], level - 1)).toBeUndefined();
 });

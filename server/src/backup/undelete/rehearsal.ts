@@ -35,7 +35,7 @@ export function rehearsal(engine: Engine, archive: ScratchArchive, nowMs: number
 
 function apply(engine: Engine, command: Command, nowMs: number): Uint8Array | Refusal {
   const entry = new EntryWriter();
-  entry.start(nowMs);
+  entry.start(nowMs, engine.level);
   entry.add(command);
   const outcomes: (Uint8Array | Refusal)[] = [];
   engine.apply(entry.finish(), engine.appliedIndex + 1, engine.appliedTerm, {

@@ -5,7 +5,7 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { type JobCopy, JobCopySchema } from "@corvo/gen/corvo/internal/v1/job_copy_pb.js";
 import { ArchivedJobReader, encodeArchivedJob } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { engineLevel, formatJobId } from "@corvo/protocol";
+import { formatJobId } from "@corvo/protocol";
 import { DocumentEdit, readFacts } from "../../core/document.js";
 import type { JobRef } from "../../core/hooks.js";
 import { copyRecords } from "../../core/owned-records.js";
@@ -113,7 +113,7 @@ export function restrictionsOf(s: State, queue: Queue): number {
   return Number(queue.isPaused) | (maxConcurrency > 0 ? 2 : 0) | (rateLimit > 0 ? 4 : 0);
 }
 
-/** A copy starts with the engine level of the program that has made it, and a checksum. Each takes four bytes. */
+/** A copy starts with the engine level of the state that it comes from, and a checksum. Each takes four bytes. */
 const headBytes = 8;
 
 function seal(s: State, seq: number, fields: CopyFields): Uint8Array | undefined {
@@ -124,8 +124,8 @@ function seal(s: State, seq: number, fields: CopyFields): Uint8Array | undefined
     values.push(copyBytes(value));
   }
   const bytes = Buffer.concat([new Uint8Array(headBytes), encode(JobCopySchema, { ...fields, values })]);
-  bytes.writeInt32BE(engineLevel);
-  bytes.writeInt32BE(hashBytes(engineLevel, bytes, headBytes, bytes.length) | 0, 4);
+  bytes.writeInt32BE(s.level);
+  bytes.writeInt32BE(hashBytes(s.level, bytes, headBytes, bytes.length) | 0, 4);
   return bytes;
 }
 
