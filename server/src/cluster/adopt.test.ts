@@ -3,10 +3,12 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import { formats } from "@corvo/protocol/formats";
 import { TlsLinks } from "@corvo/raft";
 import { expect, onTestFinished, test } from "vitest";
 import { resolveServerOptions } from "../config/options.js";
-import { adopt } from "./adopt.js";
+import { adopt, waitToBeAdded } from "./adopt.js";
 
 test("an address at which another program answers is refused without the text of OpenSSL", async () => {
   const other = createServer().listen(0, "127.0.0.1");
@@ -30,4 +32,31 @@ test("a waiting node is reached if it has only the leader's second cluster key",
     expect.unreachable(),
   );
   await expect(adopting).rejects.toThrow("the connection was closed");
+});
+
+test("a waiting node rejects a leader of another cluster protocol, and goes on waiting", async () => {
+  const keys = [Buffer.alloc(32, 1)];
+  const defaults = resolveServerOptions({}, {});
+  const options = { ...defaults, cluster: { ...defaults.cluster, keys, peerBind: { host: "127.0.0.1", port: 0 } } };
+  const listening = Promise.withResolvers<string>();
+  const log = { info: (_: string, { bind }: { bind: string }) => listening.resolve(bind), warn() {} };
+  const stop = new AbortController();
+  const waiting = waitToBeAdded(options, 8080, log as never, stop.signal).catch(() => {});
+  onTestFinished(async () => {
+    stop.abort();
+    await waiting;
+  });
+  const peerAddress = await listening.promise;
+  const newer = formats.peerProtocol + 1;
+  const greetings = { 1: peerAddress, [newer]: JSON.stringify({ peerAddress, peerProtocol: newer }) };
+  for (const [protocol, greeting] of Object.entries(greetings)) {
+    const socket = new TlsLinks({ credentials: { keys } }).connect(peerAddress, "corvo-adopt")!;
+    socket.end(`${greeting}\n`);
+    expect(JSON.parse(await text(socket))).toEqual({
+      rejection: expect.stringContaining(`the cluster uses protocol ${protocol}.`),
+    });
+  }
+  await expect(adopt(peerAddress, options, ({ name }) => Promise.reject(new Error(name)))).rejects.toThrow(
+    options.nodeId,
+  );
 });

@@ -3,8 +3,10 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import type { TLSSocket } from "node:tls";
+import { corvoVersion, formats } from "@corvo/protocol/formats";
 import { TlsLinks } from "@corvo/raft";
 import type { NodeInfo } from "@corvo/replica";
+import { rejected } from "@corvo/transport";
 import { joinHostPort } from "../config/cluster-options.js";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
@@ -26,6 +28,17 @@ const keysOf = ({ cluster }: ServerOptions) => (cluster.keys.length > 0 ? cluste
 /** What a waiting node reports about itself. A missing `shards` means one shard. */
 type WaitingNode = NodeInfo & { shards?: number };
 
+/** The leader's first line. */
+interface Greeting {
+  /** The address at which the leader has reached the waiting node. */
+  peerAddress: string;
+  peerProtocol: number;
+}
+
+/** Builds before the first release sent only the address. */
+const parseGreeting = (text: string): Greeting =>
+  text.startsWith("{") ? JSON.parse(text) : { peerAddress: text, peerProtocol: 1 };
+
 /**
  * Waits until `corvo cluster add` adds this node to a cluster, and returns the node's new cluster file. This is how a
  * node starts with `--bootstrap=false` and without `--join`.
@@ -44,7 +57,14 @@ export async function waitToBeAdded(
     links.accept(protocol, async (socket) => {
       try {
         const readLine = lineReader(socket);
-        const peerAddress = await readLine();
+        const { peerAddress, peerProtocol } = parseGreeting(await readLine());
+        // Otherwise this node would be added, and the first connection would then stop the older of the two.
+        if (peerProtocol !== formats.peerProtocol) {
+          const rejection = `Node ${options.nodeId} runs Corvo ${corvoVersion} with cluster protocol ${formats.peerProtocol}, but the cluster uses protocol ${peerProtocol}. Start the node with the version that the cluster runs.`;
+          log.warn("a cluster of another Corvo version tried to add this node", { error: rejection });
+          socket.end(line({ rejection }));
+          return;
+        }
         const clientUrl = options.cluster.clientUrl || defaultClientUrl(options, peerAddress, port);
         const node = { id: raftId, name: options.nodeId, peerAddress, clientUrl, ...describeBuild(options) };
         socket.write(line({ ...node, shards: options.shards } satisfies WaitingNode));
@@ -84,8 +104,9 @@ export async function adopt(
 ): Promise<void> {
   const socket = await connect(address, keysOf(options)).catch(explainHandshake);
   try {
-    socket.write(line(address));
-    const node = JSON.parse(await lineReader(socket)()) as WaitingNode;
+    socket.write(line({ peerAddress: address, peerProtocol: formats.peerProtocol } satisfies Greeting));
+    const node = JSON.parse(await lineReader(socket)()) as WaitingNode & { rejection?: string };
+    if (node.rejection !== undefined) throw rejected("JOIN_ERROR", String(node.rejection));
     const introduction = await add({ ...checkedNode(node), shards: node.shards });
     await new Promise<void>((resolve) => socket.end(line(introduction), resolve));
   } finally {
@@ -116,7 +137,7 @@ function explainHandshake(cause: NodeJS.ErrnoException): never {
   throw new Error(message, { cause });
 }
 
-const line = (value: unknown): string => `${typeof value === "string" ? value : JSON.stringify(value)}\n`;
+const line = (value: unknown): string => `${JSON.stringify(value)}\n`;
 
 /** Returns a function that reads the next line, and rejects if the connection closes first. */
 function lineReader(socket: TLSSocket): () => Promise<string> {
