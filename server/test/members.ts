@@ -32,6 +32,7 @@ export class Belief implements Cluster {
   isConfirmed = true;
   confirmations = 0;
   isRecent = true;
+  lacksLevelFor = () => false;
   #leader: NodeState | undefined;
   #changed: (() => void)[] = [];
 

@@ -97,9 +97,11 @@ test("three nodes get a later program one after the other, and no call of the SD
   await allSay("1: 1 2 1");
   await upgrade(0);
   await allSay("1: 2 2 1");
-  // The leader decides, so it must be a node with the later program.
-  await expect.poll(async () => (await servers[0].rest.post("cluster/transfer", { node_id: "n1" })).status).toBe(200);
-  expect(await pausing("default")).toBe(501);
+  // n1 rejects the new command as the leader, and also as the follower of a leader that runs the former program.
+  for (const node_id of ["n1", "n3"]) {
+    await expect.poll(async () => (await servers[0].rest.post("cluster/transfer", { node_id })).status).toBe(200);
+    for (const namespace of namespaces) expect(await pausing(namespace)).toBe(501);
+  }
   await upgrade(2);
   await allSay("2: 2 2 2");
   await Promise.all(loads.map((one) => one.goesOn()));

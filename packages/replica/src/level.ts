@@ -50,7 +50,7 @@ export class Level {
    * Returns an error if a command needs a higher engine level than the log has. Followers check their commands too,
    * because the leader may run an older version. That is safe because a follower's level is never above the leader's.
    */
-  refusal(command: Command): Refusal | undefined {
+  refusal(command: Pick<Command, "verb" | "flags" | "body">): Refusal | undefined {
     const { level } = this.engine;
     if (level === this.known.max) return undefined;
     const needed = this.known.neededBy(command);

@@ -1,6 +1,6 @@
 // Defines what request handling needs to know about the cluster: which node is the leader, and whether this node's
 // state is current. `Membership` implements the interface, and tests replace it.
-import type { Clock } from "@corvo/protocol";
+import type { Clock, Verb } from "@corvo/protocol";
 import type { PeerHttp } from "./peer-http.js";
 
 /** The addresses of the leader. */
@@ -48,4 +48,6 @@ export interface Cluster {
    * Confirms with a majority that this node's state is current. Resolves with false if that does not happen in time.
    */
   confirm(timeoutMs: number): Promise<boolean>;
+  /** Reports whether a command is so new that it needs a higher engine level than the cluster has. */
+  lacksLevelFor(verb: Verb): boolean;
 }

@@ -9,6 +9,7 @@ import {
   type PeerReportSchema,
   PeerGoodbye_Reason as Reason,
 } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
+import type { Verb } from "@corvo/protocol";
 import { type Network, Peers, type Self, type SnapshotWanted, TlsLinks, Watch } from "@corvo/raft";
 import {
   Acknowledgements,
@@ -373,6 +374,10 @@ export class Membership implements Cluster {
     return (await this.opened?.raft.readIndex(timeoutMs)) !== undefined;
   }
 
+  lacksLevelFor(verb: Verb): boolean {
+    return this.opened?.replica.level.refusal({ verb, flags: 0, body: noBytes }) !== undefined;
+  }
+
   /**
    * Transfers leadership before this node stops, and keeps serving until another node has taken over. Returns the name
    * of the new leader, or undefined if no node took over.
@@ -507,6 +512,7 @@ export class Membership implements Cluster {
   }
 }
 
+const noBytes = new Uint8Array();
 const recentMsMax = 60_000;
 /**
  * How often a request that waits for a leader checks that its client is still connected, so that its memory can be

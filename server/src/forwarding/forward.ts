@@ -3,7 +3,7 @@
 // credential only to account for the request's memory, and before it reads a large body.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { sleep, sleepOrAbort } from "@corvo/protocol";
+import { findVerb, sleep, sleepOrAbort } from "@corvo/protocol";
 import {
   type Budget,
   type IncomingRequest,
@@ -97,6 +97,10 @@ export class Forwarding implements Placement {
    */
   async #decideWrite(request: IncomingRequest): Promise<boolean | RpcError> {
     const { cluster } = this;
+    // During an upgrade, the leader may not know a new command at all. This node's replica rejects it and says why.
+    const method = this.rules.methodOf(request.verb, request.path);
+    const verb = method && findVerb(method);
+    if (verb !== undefined && cluster.lacksLevelFor(verb)) return true;
     const arrivedMs = cluster.clock.monotonicMs();
     for (let leftMs = leaderWaitMs; leftMs > 0; leftMs = arrivedMs + leaderWaitMs - cluster.clock.monotonicMs()) {
       if (!request.forwarded && (await cluster.whenLeader(leftMs, () => !request.isGone())) === undefined) break;

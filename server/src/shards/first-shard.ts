@@ -1,7 +1,7 @@
 // Shard 0 stores what all shards need: keys, roles, sessions, and the shard of each namespace. Every node reads these from
 // its own replica of shard 0, which can lag behind. This file bounds that lag, so that a revoked key stops working on all
 // nodes within 5 s.
-import { sleep } from "@corvo/protocol";
+import { sleep, type Verb } from "@corvo/protocol";
 import type { Cluster, Leader } from "../cluster/cluster.js";
 import { LeaderLease } from "../cluster/leader-lease.js";
 import type { Membership } from "../cluster/membership.js";
@@ -108,5 +108,9 @@ export class DependentCluster implements Cluster {
 
   confirm(timeoutMs: number): Promise<boolean> {
     return this.own.confirm(timeoutMs);
+  }
+
+  lacksLevelFor(verb: Verb): boolean {
+    return this.own.lacksLevelFor(verb);
   }
 }
