@@ -17,6 +17,8 @@ jobs:
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The proof "upgrade" builds the last release.
       - uses: ./.github/actions/set-up
       - run: npm run prove -- --oldest --minutes 120
       - name: Commit the results, so that the next run chooses other proofs

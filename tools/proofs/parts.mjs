@@ -52,6 +52,13 @@ export const parts = {
     secondsMin: 1500, // Its 50 rounds need about this long.
     workers: 1,
   },
+  upgrade: {
+    about:
+      "three loaded nodes are upgraded from the last release, rolled back and upgraded again (needs the whole Git history)",
+    files: /^conformance\/upgrade\//,
+    longOnly: true,
+    secondsMin: 1200, // It makes three builds, and waits ten minutes for the engine level to rise.
+  },
   kills: {
     about: "a real server killed with -9 at random moments and at every failpoint",
     files: /^conformance\/test\/kill\//,

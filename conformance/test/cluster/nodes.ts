@@ -44,6 +44,8 @@ export interface Status {
 export class ClusterNode {
   process!: ServerProcess;
   rest: Rest;
+  /** The script that runs `corvo` at the next start. Set it to use another build. */
+  program = corvo;
 
   constructor(
     readonly folder: string,
@@ -61,12 +63,12 @@ export class ClusterNode {
   }
 
   /** Resolves when it serves. */
-  async start(env: Record<string, string> = {}): Promise<void> {
+  async start(env: NodeJS.ProcessEnv = {}): Promise<void> {
     const [, , ...args] = this.command.split(" ");
     // The fault proof runs six machines at once, so it too saves the CPU time of the optimizers.
     const [program, ...rest] = this.machine
-      ? [...this.machine.prefix, process.execPath, ...withoutOptimizers, corvo, "server", ...args]
-      : [process.execPath, ...corvoArgs, "server", ...args];
+      ? [...this.machine.prefix, process.execPath, ...withoutOptimizers, this.program, "server", ...args]
+      : [process.execPath, ...corvoArgs.with(-1, this.program), "server", ...args];
     const child = spawn(program, rest, {
       cwd: this.folder,
       stdio: ["ignore", "ignore", "pipe"],
