@@ -85,7 +85,7 @@ export class Replica {
   constructor(
     readonly engine: Engine,
     /** Reads finished jobs, and has damaged records repaired first. */
-    readonly archive: Pick<RepairingReader, "find" | "findEach" | "warm" | "isLost">,
+    readonly archive: Pick<RepairingReader, "find" | "findEach" | "warm" | "isLost" | "staysLost">,
     private readonly options: ReplicaOptions,
   ) {
     const clock = options.logClock ?? new LogClock(options.clock);
@@ -108,7 +108,10 @@ export class Replica {
     this.longPolls = new LongPolls(engine, this.waiters, clock, permits, {
       submit: (command, reply) => this.submit(command, reply),
       notServing: () => this.notServing(),
-      overloaded: () => void this.counters.overloaded++,
+      overloaded: () => {
+        this.counters.overloaded++;
+        this.counters.overloadedFetches++;
+      },
     });
     this.capacity = new Capacity(
       engine,

@@ -3,6 +3,7 @@ import { CorvoError, connect, defineJob, type JobContext, outcome, Worker, type 
 import { CuttingProxy } from "./testing/cutting-proxy.js";
 import { during, Events, gate } from "./testing/events.js";
 import { TestServer } from "./testing/server.js";
+import { sdkVersion } from "./transport-options.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
@@ -17,7 +18,7 @@ afterAll(async () => {
 
 function make(options: WorkerOptions = {}): { worker: Worker; events: Events } {
   const events = new Events();
-  return { worker: new Worker(client, { signals: false, onEvent: events.onEvent, ...options }), events };
+  return { worker: new Worker(client, { shutdownSignals: false, onEvent: events.onEvent, ...options }), events };
 }
 const queueNamed = async (name: string) => (await client.queues()).find((queue) => queue.name === name);
 
@@ -50,7 +51,7 @@ test("an idle worker is listed with what it says about itself", async () => {
     const listed = async () => (await client.workers()).find(({ id }) => id === "idle-one");
     await expect.poll(listed).toMatchObject({
       ...{ id: "idle-one", hostname: "far", queues: ["facts-a", "facts-b"], active: 0 },
-      ...{ sdk: "corvo-typescript", sdkVersion: "0.4.0", slots: 7 },
+      ...{ sdk: "corvo-typescript", sdkVersion, slots: 7 },
     });
     const first = (await listed())!;
     await expect.poll(async () => (await listed())!.lastHeartbeatAt > first.lastHeartbeatAt).toBe(true);
@@ -181,7 +182,7 @@ test("an acknowledgement that took effect and whose answer was lost counts once,
   const through = connect({ url: proxy.url, backoff: { baseMs: 1, capMs: 10 } });
   const events = new Events();
   const finish = gate();
-  const worker = new Worker(through, { signals: false, onEvent: events.onEvent }).handle(
+  const worker = new Worker(through, { shutdownSignals: false, onEvent: events.onEvent }).handle(
     "unheard",
     () => finish.promise,
   );
