@@ -75,9 +75,15 @@ export interface BucketOptions {
 export interface BackupOptions extends BucketOptions {
   intervalMs: number;
   restoresIfEmpty: boolean;
-  /** The size at which the log and the bases are cut into objects. There is no flag for this field or the next. */
+  /**
+   * The size in bytes at which the uploaded log and the bases (full backups of a shard) are split into separate
+   * objects. No flag sets this field or `baseLogBytesMin`.
+   */
   objectBytes: number;
-  /** A base is written early if the log since the last one is larger than both that base and this size. */
+  /**
+   * A new base (a full backup of a shard) is written early once the log since the previous base is larger than both
+   * that base and this number of bytes.
+   */
   baseLogBytesMin: number;
 }
 

@@ -53,7 +53,10 @@ export function readCertificates({ cert, key, clientCa }: TlsFiles): PortTls {
   return { ...read, clientCa: read.clientCa || undefined };
 }
 
-/** Calls `renew` when files have changed and are valid again. Returns a function that stops this. */
+/**
+ * Watches the TLS files, and calls `renew` whenever they have changed and their new contents are valid. Returns a
+ * function that stops watching.
+ */
 export function watchCertificates(
   clock: Clock,
   files: TlsFiles,

@@ -55,7 +55,7 @@ export const clusterFlags: readonly ServerFlag[] = [
     kind: "duration",
     default: `${defaultTiming.electionTimeoutMs}ms`,
     min: 500,
-    // Requests wait 10 seconds for a leader, which must be enough for this timeout and an election.
+    // A request waits up to 10 seconds for a leader. The timeout and the election after it must fit into that time.
     max: 5000,
     description:
       "How long the other nodes wait without hearing from the leader before they elect a new leader. Raise it if a slow network or busy machines cause unnecessary elections.",

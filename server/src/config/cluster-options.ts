@@ -11,7 +11,7 @@ export interface Bind {
 export interface ClusterOptions {
   /** The address at which this node listens for other nodes. */
   peerBind: Bind;
-  /** Whether the peer port opens even if there are no other nodes. */
+  /** Whether this node opens its port for other nodes (`--raft-bind`) even while it is the only node. */
   peerPortGiven: boolean;
   /** The `host:port` at which the other nodes reach this node. It is empty if no flag sets it. */
   peerAddress: string;
@@ -25,9 +25,12 @@ export interface ClusterOptions {
   discover?: { hostName: string; expect: number };
   /** A new cluster is ready for clients when it has this many nodes. With 0 it does not wait. */
   expect: number;
-  /** An admin's API key or password for the join call. It is empty if there is none. */
+  /** The admin API key or admin password that this node sends when it asks to join a cluster, or an empty string. */
   credential: string;
-  /** The file with the certificate authorities for a join over HTTPS. If it is empty, those of Node.js are used. */
+  /**
+   * The path of a file with the certificate authorities to trust when joining a cluster over HTTPS. If the path is
+   * empty, Node.js's default authorities are used.
+   */
   authorities: string;
   /** The cluster keys of 32 bytes each, the current one first. If there are none, the first node generates a key. */
   keys: readonly Uint8Array[];
@@ -139,7 +142,8 @@ export function clusterConflict(
 }
 
 /**
- * Checks that the shards' peer ports, which count up from `--raft-bind`, exist and do not include the port of `--bind`.
+ * Each shard listens on its own port, counting up from the port of `--raft-bind`. This function returns an error if
+ * those ports would exceed 65535 or include the port of `--bind`.
  */
 function portConflict(values: Readonly<Record<string, string>>): [flag: string, why: string] | undefined {
   const { port: first } = parseBind(values["raft-bind"]);

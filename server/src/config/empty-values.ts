@@ -5,10 +5,16 @@ import type { ServerFlag } from "./flag.js";
 
 export const emptyValueText = "must not be empty; give it a value, or leave it out";
 
-/** An empty value of these flags removes no protection. Scripts written for Corvo 0.3 pass several of them. */
+/**
+ * These flags may be empty, because that does not make the server less safe. Scripts written for Corvo 0.3 pass empty
+ * values for several of them.
+ */
 const harmless = ["raft-advertise", "discover-dns-name", "otel-endpoint", "cors-origins", "log-level", "log-format"];
 
-/** These flags may be empty if one of the listed flags has a value, which shows what the user intends. */
+/**
+ * The flag in each key may be empty if one of the flags in its list has a value. For example, an empty `--join` is
+ * accepted if `--bootstrap` is set, because the user's intent is then clear.
+ */
 const harmlessWith: Readonly<Record<string, readonly string[]>> = {
   join: ["bootstrap", "discover"],
   discover: ["bootstrap", "join"],

@@ -18,8 +18,8 @@ export interface ServerFlag {
   max?: number;
   oneOf?: readonly string[];
   /**
-   * Explains why the flag has no effect, if it is accepted only for compatibility. This is logged at startup if the
-   * flag differs from its default.
+   * Set only for a flag that is accepted for compatibility and has no effect. The text explains why, and is logged at
+   * startup if the user has given the flag a value other than its default.
    */
   ignored?: string;
   /** Leaves the flag out of the help and the reference. Set it if only tests or scripts for Corvo 0.3 use the flag. */

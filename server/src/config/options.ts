@@ -49,7 +49,7 @@ export interface ServerOptions {
   logSegmentBytes: number;
   archiveReserveBytes: number;
   pendingMax: number;
-  /** The maximum number of one queue's fetches in the log at a time, or 0 for no limit. */
+  /** The maximum number of fetches per queue that can wait to be written to the Raft log, or 0 for no limit. */
   fetchesInFlightMax: number;
   /** The maximum number of commands in one log entry. */
   entryCommandsMax: number;
@@ -57,7 +57,10 @@ export interface ServerOptions {
   payloadBytesMax: number;
   /** Whether REST rejects unknown fields and values instead of warning about them. */
   strictRequests: boolean;
-  /** The flags that the nodes of a cluster compare. Use `deletionSettings` to read those that delete data. */
+  /**
+   * The values of the flags that should be equal on all nodes of a cluster. To read a flag that controls the deletion
+   * of data, use `deletionSettings`, which combines the values of all nodes.
+   */
   sharedFlags: SharedFlags;
   retentionIntervalMs: number;
   streamsOpenMax: number;
@@ -66,14 +69,14 @@ export interface ServerOptions {
   idleFetchSleepMs: number;
   connectionsMax: number;
   /**
-   * How many sockets each shard may have open for each of these uses: webhooks, notifications, and connections to its peer
-   * port that have not shown the cluster key yet. It also limits the port of `--health-bind`. There is no flag for it, but a
-   * low open file limit lowers it.
+   * The maximum number of open sockets per shard, applied separately to webhooks, to notifications, and to incoming
+   * node connections that have not authenticated with the cluster key yet. The same limit applies to connections to
+   * `--health-bind`. No flag sets it, but it is reduced if the process has a low open file limit.
    */
   socketsPerUseMax: number;
   /** The files for TLS. Without them, connections are not encrypted. */
   tls: TlsFiles | undefined;
-  /** The additional address for probes, if there is one. */
+  /** The additional address that serves only health checks (`--health-bind`), if there is one. */
   healthBind: Bind | undefined;
   eventsKept: number;
   webhookAllowPrivate: boolean;
@@ -110,22 +113,31 @@ export interface ServerOptions {
   notices: string[];
   /** The source of all times and timers. There is no flag for it, and only tests replace the system's clock. */
   clock: Clock;
-  /** If set, jobs, keys and budgets follow this time instead of `clock`. `corvo dev --virtual-clock` sets it. */
+  /**
+   * A manually advanced clock, set by `corvo dev --virtual-clock`. If it is present, the times of jobs, keys and
+   * budgets come from it instead of `clock`.
+   */
   virtualClock?: VirtualClock;
-  /** Replaces the clock that stamps log entries. `corvo dev --seed` sets it to create a history. */
+  /**
+   * Replaces the clock that gives Raft log entries their timestamps. `corvo dev --seed` uses it to run sample jobs in
+   * the past.
+   */
   logClock?: LogClock & { readonly isInPast?: boolean };
-  /** Lets tests pretend to be a later version with other engine levels. There is no flag for it. */
+  /**
+   * Overrides the engine levels (versions of the state machine's behaviour) that this server supports, so that a test
+   * can act as a later version of Corvo. No flag sets it.
+   */
   levels?: Levels;
   /**
-   * The shortest gap in time that counts as a pause of the server. Tests that move the clock in long steps set it to
-   * infinity.
+   * If more than this many milliseconds pass between two log entries, the server assumes that it was stalled, and
+   * pauses leases for the gap. Tests that move the clock in long steps set this to infinity.
    */
   pauseMsMin?: number;
 }
 
 /**
- * Reports invalid settings, one on each line. Each line names the flag, and where its value came from unless that was
- * the command line.
+ * Reports invalid settings, with one line per setting. Each line names the flag. If the value did not come from the
+ * command line, the line also names its source.
  */
 export class OptionError extends Error {
   constructor(
@@ -169,7 +181,8 @@ export function resolveServerOptions(
     durable: values.durable === "true",
     logBackend: store === "level" ? "level" : "segments",
     snapshotThresholdEntries: int("snapshot-threshold"),
-    // If the number of entries between snapshots is given, it applies exactly.
+    // If the user sets only --snapshot-threshold, no minimum log size applies, so that snapshots follow that number of
+    // entries.
     snapshotLogBytesMin:
       named.has("snapshot-threshold") && !named.has("snapshot-log-min") ? 0 : int("snapshot-log-min"),
     logSegmentBytes: int("log-segment-size"),
@@ -180,7 +193,8 @@ export function resolveServerOptions(
     memoryBytesMax: int("max-memory") || Math.floor(memoryBytes() / 2),
     payloadBytesMax: int("max-payload-size"),
     strictRequests: values["strict-requests"] === "true",
-    // A missing --retention differs from its default, because it never shortens the period that the data already has.
+    // An unset --retention is passed on as an empty value instead of its default. Leaving out the flag must never
+    // shorten the retention period that is stored with the data.
     sharedFlags: sharedFlagsOf({ ...values, retention: named.has("retention") ? values.retention : "" }),
     retentionIntervalMs: int("retention-interval"),
     streamsOpenMax: int("stream-max-open"),
@@ -279,10 +293,13 @@ function readValues(
   return { values, named, ignored };
 }
 
-/** A shard allocates its tables in large pages, which count against the limit even after its jobs have finished. */
+/**
+ * The lowest allowed `--max-memory` per shard. A shard allocates its in-memory tables in large pages, which count
+ * against the memory limit even after all jobs have finished.
+ */
 const shardMemoryMiBMin = 12;
 
-/** Reports a memory limit that a single job could use up for good. */
+/** Returns an error if `--max-memory` is so low that the pages allocated for a single job could fill it permanently. */
 function wrongMemory(values: Record<string, string>): [flag: string, why: string][] {
   const bytes = Number(values["max-memory"]);
   const minMiB = shardMemoryMiBMin * Number(values["raft-shards"]);
@@ -441,8 +458,8 @@ function readConfigFile(path: string | undefined): Map<string, string> {
 }
 
 /**
- * Returns the value of `ServerOptions.tracesUrl`. The flag takes precedence over OpenTelemetry's endpoint variables,
- * but not over those that turn tracing off.
+ * Returns the value of `ServerOptions.tracesUrl`. `--otel-endpoint` overrides OpenTelemetry's endpoint variables.
+ * However, `OTEL_SDK_DISABLED=true` or `OTEL_TRACES_EXPORTER=none` turns tracing off regardless of the flags.
  */
 function tracesUrl(flag: string, enabled: boolean, env: NodeJS.ProcessEnv): string | undefined {
   if (env.OTEL_SDK_DISABLED?.toLowerCase() === "true" || env.OTEL_TRACES_EXPORTER === "none") return undefined;

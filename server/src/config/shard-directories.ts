@@ -23,8 +23,8 @@ export function directoryOfShard(root: string, shard: number): string {
 }
 
 /**
- * Returns the options with a shard's own directory and peer port. That port is the port of `--raft-bind` plus the
- * shard's number.
+ * Returns the options for one shard, with that shard's own data directory and Raft port. The port is the `--raft-bind`
+ * port plus the shard's number.
  */
 export function optionsOfShard(options: ServerOptions, shard: number): ServerOptions {
   if (options.shards === 1) return options;
@@ -43,7 +43,10 @@ export function optionsOfShard(options: ServerOptions, shard: number): ServerOpt
 
 const failures = new WeakMap<object, number>();
 
-/** Awaits `work`. If it fails, this remembers the shard for `shardOfFailure` and `withShard`. */
+/**
+ * Awaits `work`. If it throws, records which shard the error came from, so that `shardOfFailure` and `withShard` can
+ * report that shard later.
+ */
 export async function inShard<T>(shard: number, work: Promise<T>): Promise<T> {
   try {
     return await work;

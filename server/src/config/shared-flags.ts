@@ -1,5 +1,6 @@
-// The flags that should have the same value on all nodes of a cluster, because clients would otherwise notice which node
-// leads. Nodes send their values to each other and store them in the log, so never add a secret to this list.
+// Lists the flags that should have the same value on all nodes of a cluster. If they differed, the cluster's behaviour
+// would depend on which node is the leader. Nodes send these values to each other and store them in the Raft log, so
+// never add a secret to this list.
 import { createHash } from "node:crypto";
 import { serverFlags } from "./flags.js";
 
@@ -16,7 +17,10 @@ const names = `
   .trim()
   .split(/\s+/);
 
-/** All values together must fit into the first message of a connection between nodes. */
+/**
+ * Longer flag values are shortened, because all shared flags must fit into the first message that a node sends when it
+ * connects to another node.
+ */
 const valueBytesMax = 80;
 
 /** Picks the shared flags from the values of all flags. */

@@ -1,4 +1,4 @@
-// The flags of single sign-on, and the checks that they fit together.
+// Defines the flags for single sign-on, and checks that their values are valid and consistent.
 import { splitList } from "./cluster-options.js";
 import type { ServerFlag } from "./flag.js";
 import { issuerFault, readGrant, readGroupRoles, type SsoSettings } from "./sso-settings.js";

@@ -18,13 +18,21 @@ export interface SsoSettings {
   scopes: string;
   /** The name of the claim that lists a user's groups, or a path such as `realm_access.roles`. */
   groupClaim: string;
-  /** The name of a claim that counts like `corvo_role`, or an empty string. */
+  /**
+   * The name of the token claim that gives a user's role if the token has no `corvo_role` claim, or an empty string.
+   */
   roleClaim: string;
-  /** The name of a claim that counts like `corvo_namespace`, or an empty string. */
+  /**
+   * The name of the token claim that gives a user's namespace if the token has no `corvo_namespace` claim, or an empty
+   * string.
+   */
   namespaceClaim: string;
   /** The roles that each group grants, in the form that `readGrant` parses. */
   groupRoles: Readonly<Record<string, readonly string[]>>;
-  /** The role of people who get none from a claim or a group. If it is empty, they are rejected. */
+  /**
+   * The role for users who get no role from their token's claims or their groups. If it is empty, those users are
+   * denied access.
+   */
   defaultRole: string;
   sessionMs: number;
   /** Whether a trusted proxy can identify users through SAML headers. */
@@ -79,7 +87,10 @@ export function readGroupRoles(text: string): Record<string, string[]> {
   return roles;
 }
 
-/** Returns why a URL cannot be an issuer, if it cannot. Tokens must not travel unencrypted, except on one machine. */
+/**
+ * Returns an error message if the text is not a valid issuer URL, and otherwise undefined. HTTPS is required except for
+ * loopback hosts, so that tokens never cross the network unencrypted.
+ */
 export function issuerFault(text: string): string | undefined {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const isLocal = url !== undefined && /^(localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(url.hostname);
@@ -109,7 +120,10 @@ export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | u
   };
 }
 
-/** Parses stored group roles. Invalid ones, which may have been stored before they were validated, grant nothing. */
+/**
+ * Parses the stored mapping from groups to roles. An invalid mapping, which may have been stored before mappings were
+ * validated, grants no roles.
+ */
 function storedGroupRoles(json: string): Record<string, string[]> {
   try {
     return readGroupRolesJson(json);

@@ -1,5 +1,5 @@
-// Computes the runs of cron expressions in their time zones, using the croner library. The engine has no calendar of
-// its own, because time zone data differs between machines.
+// Computes the run times of cron expressions in their time zones, using the croner library. This is done outside the
+// replicated state machine (the engine), because time zone data differs between machines.
 
 import { limits, quoted } from "@corvo/protocol";
 import type { Calendar } from "@corvo/replica";
@@ -14,14 +14,14 @@ const cacheSizeMax = 4096;
 interface CacheEntry {
   runs: Runs;
   /**
-   * The last result is cached: `nextMs` is the first run after `fromMs`. It is 0 if there is none, and -1 if nothing is
-   * cached.
+   * These two fields cache the last lookup: `nextMs` is the first run after `fromMs`, both in Unix milliseconds.
+   * `nextMs` is 0 if the expression never runs again, and -1 if nothing is cached.
    */
   fromMs: number;
   nextMs: number;
 }
 
-/** The runs of an expression in a time zone. */
+/** Finds the times, in Unix milliseconds, at which a cron expression runs in one time zone. */
 interface Runs {
   /** Returns the first run after a time, or undefined if there is none. */
   after(atMs: number): number | undefined;
@@ -40,8 +40,8 @@ const cronerOptions = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as 
 const never: Runs = { after: () => undefined, *back() {} };
 
 /**
- * Reports whether any date matches an expression. It searches only 28 years, after which the weekdays repeat. croner
- * would search 400, which takes a fifth of a second for an expression like `0 0 5W * +6`.
+ * Reports whether any date matches a cron expression. Only 28 years are searched, because dates then fall on the same
+ * weekdays again. By default, croner searches 400 years, which takes 200 ms for an expression like `0 0 5W * +6`.
  */
 function matchesAnyDate(expression: string): boolean {
   if (expression.trim().startsWith("@")) return true;
@@ -67,9 +67,9 @@ function parsed(written: string, timezone: string): CacheEntry {
 }
 
 /**
- * Returns an expression's runs. As in Debian's cron, an expression is either an interval or a list of fixed times,
- * which matters when clocks change. The hours are classified by their meaning and not by their spelling: `2-23/24` is
- * the same as `2`, and `0-23` is the same as `*`.
+ * Returns the run times of a cron expression. As in Debian's cron, an expression counts either as an interval or as a
+ * list of fixed times, and the two kinds behave differently when daylight saving time starts or ends. The hour field is
+ * classified by the hours that it matches, so `2-23/24` is treated like `2`, and `0-23` like `*`.
  */
 function runsOf(expression: string, zone: string): Runs {
   // This throws if the syntax is invalid.
@@ -82,8 +82,9 @@ function runsOf(expression: string, zone: string): Runs {
 }
 
 /**
- * Returns the runs of fixed local times. When clocks go back, a repeated time runs only the first time. When they go
- * forward, a skipped time runs at the end of the gap.
+ * Returns the run times of an expression that names fixed local times, such as 02:30 every day. If the clocks go back
+ * and a time occurs twice, only the first occurrence runs. If the clocks go forward and skip a time, it runs right
+ * after the change.
  */
 function fixedRuns(expression: string, zone: string): Runs {
   const local = new Cron(expression, { ...cronerOptions, timezone: "UTC", paused: true });
@@ -105,7 +106,10 @@ function fixedRuns(expression: string, zone: string): Runs {
   };
 }
 
-/** Returns the runs of an interval, which runs whenever the zone's clocks show a matching time. */
+/**
+ * Returns the run times of an expression that describes an interval, such as every 15 minutes. It runs whenever the
+ * local time matches, even during an hour that a clock change repeats.
+ */
 function intervalRuns(expression: string, zone: string): Runs {
   const cron = new Cron(expression, { ...cronerOptions, timezone: zone, paused: true });
   return {
@@ -125,7 +129,8 @@ function* backwards(cron: Cron, fromMs: number): Generator<number> {
 }
 
 /**
- * The calendar that schedules use. croner does not support clock changes whose gap ends on the next day, as in Nuuk.
+ * Computes the run times of schedules. One known limitation is that croner does not support a clock change that skips
+ * forward into the next day, as happens in Nuuk.
  */
 export const calendar: Calendar = {
   next(expression, timezone, afterMs) {

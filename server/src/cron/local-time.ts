@@ -20,16 +20,16 @@ export function offsetMs(zone: string, atMs: number): number {
 }
 
 /**
- * Returns an upper bound for the local times that a zone's clocks have shown up to `atMs`, even if they were just set
- * back.
+ * Returns an upper bound for the local times that have occurred in a zone up to `atMs`. Just after the clocks were set
+ * back, this is later than the current local time.
  */
 export function latestLocalMs(zone: string, atMs: number): number {
   return atMs + Math.max(offsetMs(zone, atMs), offsetMs(zone, atMs - windowMs));
 }
 
 /**
- * Returns the Unix time of a local time. If it occurs twice, that is the first occurrence. If it is skipped, that is
- * the end of the gap.
+ * Converts a local time to Unix milliseconds. If a clock change repeats the local time, returns its first occurrence.
+ * If a clock change skips it, returns the moment of the change.
  */
 export function momentOf(zone: string, localMs: number): number {
   const before = offsetMs(zone, localMs - windowMs);

@@ -7,7 +7,7 @@ interface Field {
   readonly name: string;
   readonly min: number;
   readonly max: number;
-  /** The names of the values from `min` on. */
+  /** The names of the field's values, such as the months. The first name stands for the value `min`. */
   readonly names?: readonly string[];
 }
 
@@ -75,8 +75,8 @@ function translateTerm(written: string, field: Field): string {
   const values: number[] = [];
   for (let value = from; value <= (to < from ? to + size : to); value += step)
     values.push(min + ((value - min) % size));
-  // A step is not expanded into a list, because it marks the expression as an interval, which matters when clocks
-  // change.
+  // A term with a step, such as `0-59/15`, is not expanded into a list. The step marks the expression as an interval,
+  // and intervals handle daylight saving changes differently from fixed times.
   return stepText !== undefined && values.length > 1 && from < to ? `${from}-${to}/${step}` : values.join(",");
 }
 

@@ -1,15 +1,17 @@
-// Estimates from regular measurements how fast a node's disk fills, and when it will be full.
+// Estimates from regular measurements how fast a node's disk is filling, and when it will be full.
 //
-// A straight line through the free space would raise false alarms, because the log and the snapshots grow and shrink all the
-// time, and because finished jobs stop growing once retention deletes them as fast as they arrive. The estimate therefore
-// leaves those files out, and lets a queue's finished jobs grow only to their arrival rate times their retention (Little's law).
+// Extrapolating the free space linearly would raise false alarms. The Raft log and the snapshots grow and shrink all
+// the time, so the estimate leaves them out. The space for finished jobs stops growing once retention deletes them as
+// fast as they arrive, so the estimate caps it, for each queue, at the arrival rate times the retention period
+// (Little's law).
 
 const hourMs = 3_600_000;
 export const dayMs = 24 * hourMs;
 
 /**
- * Each rate is an exponential moving average over each of these spans. The long one evens out day and night. The short one
- * notices a sudden rise, but looks only a day ahead, because a busy afternoon says little about next week.
+ * Each growth rate is tracked as two exponential moving averages. `spanMs` is the averaging period, and `horizonMs` is
+ * how far ahead that average is used to forecast. The long average evens out day and night. The short average notices a
+ * sudden rise, but forecasts only one day, because a busy afternoon says little about next week.
  */
 const trends = [
   { spanMs: dayMs, horizonMs: 14 * dayMs },
@@ -17,9 +19,15 @@ const trends = [
 ];
 /** A forecast needs this many measurements, which take five minutes. */
 const measurementsMin = 30;
-/** The files of other programs come and go, so they count only after an hour. */
+/**
+ * Growth caused by other programs counts only after this many measurements (one hour), because their files are often
+ * temporary.
+ */
 const measurementsMinForOthers = 360;
-/** Losing more than this share of the data at once is a cleanup, which says nothing about future growth. */
+/**
+ * If finished jobs shrink by more than this fraction between two measurements, the drop is treated as a one-time
+ * cleanup and left out of the growth rate.
+ */
 const cleanupShare = 0.1;
 
 /** The state of a disk at one moment. All sizes are in bytes. */
@@ -27,11 +35,11 @@ export interface DiskMeasurement {
   /** A monotonic time. */
   atMs: number;
   freeBytes: number;
-  /** The finished jobs of each queue, with their retention and their size limit, which is 0 if there is none. */
+  /** For each queue: the size of its finished jobs, their retention period, and their size limit (0 for no limit). */
   queues: ReadonlyMap<string, { bytes: number; keepMs: number; maxBytes: number }>;
   /** The size limit for all finished jobs, or 0 for none. */
   finishedBytesMax: number;
-  /** The disk space that one byte of a finished job takes together with its indexes. */
+  /** The factor by which indexes increase the disk usage of finished jobs. For example, 1.2 means 20% extra. */
   overhead: number;
   unfinishedBytes: number;
   /** The space that other programs use. */
@@ -42,11 +50,14 @@ export interface Forecast {
   bytesPerDay: number;
   /** The time until the disk is full. It is infinite if that is not expected within two weeks. */
   fullInMs: number;
-  /** The part that grows fastest. */
+  /** The kind of data that grows fastest: finished jobs, unfinished jobs, or other programs' files. */
   cause: "finished" | "unfinished" | "other";
 }
 
-/** A sum for each of `trends`, in which older values fade. Dividing it by the sum of the elapsed times gives a rate. */
+/**
+ * One exponentially decaying sum for each entry of `trends`. Dividing such a sum by the matching sum of elapsed times
+ * gives a rate.
+ */
 type Sums = number[];
 
 /** The state of the moving averages, which is saved as JSON so that it survives a restart. */
@@ -63,7 +74,10 @@ export class DiskGrowth {
 
   constructor(readonly history: GrowthHistory = { measurements: 0, totals: {}, arrivals: {} }) {}
 
-  /** Takes the next measurement. Pass undefined while the node is catching up, so that this does not count as growth. */
+  /**
+   * Adds a measurement to the moving averages. Pass undefined while the node is catching up with the leader, so that
+   * the data it copies does not count as growth.
+   */
   observe(now: DiskMeasurement | undefined): void {
     const { last, history } = this;
     this.last = now;
@@ -81,13 +95,17 @@ export class DiskGrowth {
       unfinished: add(totals.unfinished, now.unfinishedBytes - last.unfinishedBytes),
       other: add(totals.other, now.otherBytes - last.otherBytes),
     };
-    // Jobs expire in groups, so most measurements show only arrivals.
+    // Estimate each queue's arrivals from its increase in size. Expired jobs are deleted in occasional large groups, so
+    // most measurements are not distorted by deletions.
     history.arrivals = {};
     for (const [key, { bytes }] of now.queues)
       history.arrivals[key] = add(arrivals[key], Math.max(0, bytes - (last.queues.get(key)?.bytes ?? 0)));
   }
 
-  /** Returns the forecast of the trend that fills the disk first, or undefined if there are too few measurements. */
+  /**
+   * Computes a forecast for each entry of `trends`, and returns the one in which the disk fills first. Returns
+   * undefined if there are too few measurements.
+   */
   forecast(): Forecast | undefined {
     const { last } = this;
     if (last === undefined || this.history.measurements < measurementsMin) return undefined;
@@ -104,7 +122,7 @@ export class DiskGrowth {
     room = Math.min(room, (now.finishedBytesMax || Infinity) - finishedBytes(now));
 
     const finished = room > 0 ? now.overhead * Math.max(0, rate(totals.finished)) : 0;
-    // The payloads of a shrinking backlog become finished jobs, so this rate can be negative.
+    // This rate is negative while a backlog shrinks, because the payloads then count as finished jobs instead.
     const unfinished = rate(totals.unfinished);
     const other = measurements < measurementsMinForOthers ? 0 : Math.max(0, rate(totals.other));
     const total = Math.max(0, finished + unfinished + other);

@@ -21,7 +21,10 @@ export function contextOf(text: string | undefined): SpanContext | undefined {
   return { traceId: text.slice(3, 35), spanId: text.slice(36, 52), traceFlags, isRemote: true };
 }
 
-/** Returns the value of a hexadecimal digit from its ASCII code. Only the letters have the bit 64. */
+/**
+ * Returns the value of a hexadecimal digit from its ASCII code. Bit 6 (value 64) is set only for letters, so no branch
+ * is needed.
+ */
 export function digitOf(letter: number): number {
   return (letter + 9 * (letter >> 6)) & 15;
 }

@@ -1,11 +1,12 @@
-// Finds and adds trace contexts in the encoded jobs of a batch or frame. It searches the bytes instead of decoding the
-// jobs, so that tracing costs almost nothing for jobs without a sampled trace.
+// Finds and adds trace contexts in the protobuf-encoded jobs of a batch request or frame (one message of an SDK's
+// stream). It searches the raw bytes instead of decoding the jobs, so that tracing costs almost nothing for jobs
+// without a sampled trace.
 
 import { digitOf, traceparentBytes } from "./context.js";
 
 /**
- * The encoded messages of a repeated field, as a generated reader locates them. They are valid until that reader reads
- * again.
+ * The byte ranges of the messages in a repeated protobuf field. The arrays belong to a generated message reader, and
+ * are valid only until that reader reads another message.
  */
 export interface Items {
   buf: Uint8Array;
@@ -20,8 +21,8 @@ export interface Items {
  */
 const head = Buffer.from([0x82, 0x08, traceparentBytes]);
 /**
- * The last two bytes of that prefix. They start with a control character that JSON cannot contain, so searching for
- * them is fast.
+ * The last two bytes of `head`, which are what the search looks for. The first is a control character that cannot occur
+ * in JSON payloads, so false matches are rare and the search is fast.
  */
 const searchBytes = head.subarray(1);
 
@@ -31,12 +32,16 @@ const indexOfContext = (buf: Uint8Array, from: number): number => Buffer.prototy
 /** Returns false if it is certain that no item in this message has a trace context. */
 export const mayHaveContexts = (buf: Uint8Array): boolean => indexOfContext(buf, 0) >= 0;
 
-/** One false match per this many bytes makes searching as slow as decoding, so the search then gives up. */
+/**
+ * If the byte search finds more than one false match per this many bytes, it is slower than decoding. It then stops and
+ * lets the caller decode the item.
+ */
 const bytesPerMiss = 64;
 
 /**
- * Returns the index of the next item from `from` on that has a trace context, or -1 if there is none. It only searches
- * the bytes, so it can also return an item that happens to contain the same bytes, or many similar ones.
+ * Returns the index of the first item at or after `from` that may have a trace context, or -1 if there is none. The
+ * result can be a false positive, because this function only searches bytes: a payload may contain the same bytes, or
+ * so many near matches that the search gives up.
  */
 export function nextCarrier({ buf, starts, ends, count }: Items, from: number, sampledOnly: boolean): number {
   if (from >= count) return -1;
@@ -66,7 +71,10 @@ export interface Added {
   traceparent: string;
 }
 
-/** Adds these contexts, which are sorted by item. All other bytes are copied unchanged. */
+/**
+ * Returns the encoded message with the trace contexts in `added` appended to their items. `added` must be sorted by
+ * item index. All other bytes are copied unchanged.
+ */
 export function addContexts({ buf, starts, ends }: Items, added: readonly Added[]): Uint8Array {
   if (added.length === 0) return buf;
   // Each item grows by its context, and its length prefix may need one more byte.
@@ -93,7 +101,7 @@ export function addContexts({ buf, starts, ends }: Items, added: readonly Added[
   return out.subarray(0, at);
 }
 
-/** Adds this context to a single job without one. */
+/** Appends a trace context to one encoded job, unless the job already has a trace context. */
 export function addContext(body: Uint8Array, traceparent: string): Uint8Array {
   const bytes = bufferOf(body);
   return bytes.includes(head) ? body : Buffer.concat([bytes, head, Buffer.from(traceparent, "latin1")]);

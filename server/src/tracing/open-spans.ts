@@ -1,11 +1,15 @@
-// The spans of single jobs stay open until the engine has answered their frame or batch.
+// Holds the span of each job in a batch request or frame (one message of an SDK's stream) until the engine has
+// responded.
 import type { Attributes, Span, SpanContext, SpanKind } from "@opentelemetry/api";
 import { endSpan, type Tracer } from "./tracer.js";
 
-/** The maximum number of open spans. Each takes about 1 KB, and five bytes of a request are enough to start one. */
+/**
+ * The maximum number of open spans. A limit is needed because each span takes about 1 KB of memory, while a client can
+ * start one with only five bytes of a request.
+ */
 const openMax = 32_768;
 
-/** Counts the open spans of all frames and batches. Above the limit, it drops the spans of the oldest. */
+/** Counts the open spans of all requests. When the limit is exceeded, it drops the spans of the oldest request. */
 export class OpenSpans {
   private readonly groups = new Set<SpanGroup>();
   private count = 0;
@@ -25,13 +29,13 @@ export class OpenSpans {
   }
 }
 
-/** What is done with the jobs of a frame or batch. */
+/** Describes the operation (enqueue, fetch or acknowledge) that one request performs on its jobs. */
 export interface Operation {
   readonly method: string;
   readonly verb: "Enqueue" | "Fetch" | "Ack";
   readonly kind: SpanKind;
   readonly startMs: number;
-  /** The context of the call. A span with another parent links to it. */
+  /** The trace context of the request. A job's span links to this context, unless it is already the span's parent. */
   readonly call: SpanContext | undefined;
 }
 
@@ -61,7 +65,10 @@ export class SpanGroup {
     return span.spanContext();
   }
 
-  /** Removes all spans and returns them. A call that waits for a slow client can keep this object for a long time. */
+  /**
+   * Removes all spans from this group and returns them. Removing them frees their memory, even if a request that waits
+   * for a slow client keeps the group alive.
+   */
   take(): Map<number, Span> {
     const { spans } = this;
     this.spans = new Map();
@@ -76,7 +83,7 @@ export class SpanGroup {
     for (const [item, span] of this.take()) endSpan(span.setAttributes(result(item)), endMs, errorCode);
   }
 
-  /** Ends all spans with the code of the error that their call got. */
+  /** Ends all spans with the error code of the failed request. */
   fail(errorCode: string): void {
     this.end(undefined, errorCode);
   }

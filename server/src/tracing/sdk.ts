@@ -7,7 +7,10 @@ import { serverVersion } from "../util/version.js";
 import type { Sampling } from "./sampling.js";
 import { Tracer } from "./tracer.js";
 
-/** The SDK's default of 2,048 would drop most spans of a single large batch of jobs. */
+/**
+ * The maximum number of spans waiting to be exported. The SDK's default of 2,048 would drop most spans of a single
+ * large batch of jobs.
+ */
 const queuedSpansMax = 16_384;
 /** How long a shutdown waits for the collector. */
 const closeMs = 2000;
@@ -96,7 +99,10 @@ function reportingFailures(exporter: SpanExporter, warn: (problem: string) => vo
   };
 }
 
-/** Sends OTLP over HTTP, as JSON unless the variable for the protocol asks for protobuf. */
+/**
+ * Creates an exporter that sends OTLP over HTTP. It sends JSON, unless `OTEL_EXPORTER_OTLP_TRACES_PROTOCOL` or
+ * `OTEL_EXPORTER_OTLP_PROTOCOL` is `http/protobuf`.
+ */
 async function otlpExporter(url: string): Promise<SpanExporter> {
   const { OTLPExporterBase } = await import("@opentelemetry/otlp-exporter-base");
   const http = await import("@opentelemetry/otlp-exporter-base/node-http");
@@ -106,7 +112,8 @@ async function otlpExporter(url: string): Promise<SpanExporter> {
     protocol === "http/protobuf"
       ? [ProtobufTraceSerializer, "application/x-protobuf"]
       : [JsonTraceSerializer, "application/json"];
-  // The batch processor sends one request at a time, except at shutdown, when it sends its whole queue at once.
+  // Concurrency is unlimited because the batch processor sends its whole queue at once at shutdown. At other times, it
+  // sends only one request at a time.
   const options = { url, concurrencyLimit: Number.POSITIVE_INFINITY };
   const settings = http.convertLegacyHttpOptions(options, "TRACES", "v1/traces", { "Content-Type": type });
   return new OTLPExporterBase(http.createOtlpHttpExportDelegate(settings, serializer));

@@ -11,8 +11,8 @@ const digits = 6;
 export class TracedLeases {
   private readonly tails = new Set<number>();
   /**
-   * The number of IDs that end with each pair of digits. Every acknowledgement is looked up, and this rules out most of
-   * them quickly.
+   * For each value of an ID's last two hexadecimal digits, the number of IDs in the set that end with it. Every
+   * acknowledgement is looked up in the set, and a count of 0 quickly rules out most of them.
    */
   private readonly counts = new Uint16Array(256);
 

@@ -8,7 +8,9 @@ export const server = 1 satisfies otel.SpanKind.SERVER;
 export const producer = 3 satisfies otel.SpanKind.PRODUCER;
 const errorStatus = 2 satisfies otel.SpanStatusCode.ERROR;
 
-/** Texts that callers choose are cut to this many bytes, because no other limit counts the memory of spans. */
+/**
+ * Span attributes that come from a client are truncated to this many bytes, because no other memory limit covers spans.
+ */
 const textBytesMax = 256;
 
 export interface SpanStart {
@@ -36,7 +38,10 @@ export class Tracer {
   }
 }
 
-/** Ends a span. `errorCode` is the code of a failed call; only codes that blame the server mark the span as an error. */
+/**
+ * Ends a span. `errorCode` is the error code if the call failed. The span is marked as an error only for codes that
+ * indicate a server fault.
+ */
 export function endSpan(span: otel.Span, endMs: number, errorCode?: string): void {
   if (errorCode !== undefined) span.setAttribute("rpc.code", errorCode);
   if (errorCode === "internal" || errorCode === "unavailable" || errorCode === "unknown")
@@ -44,7 +49,10 @@ export function endSpan(span: otel.Span, endMs: number, errorCode?: string): voi
   span.end(hrTime(endMs));
 }
 
-/** Decodes the beginning of a text for an attribute. Unlike a slice of a string, it does not keep the rest in memory. */
+/**
+ * Decodes at most `textBytesMax` bytes of UTF-8 for a span attribute. Decoding the whole text and slicing it would keep
+ * the whole string in memory.
+ */
 export function shortText(buf: Uint8Array, start = 0, end = buf.length): string {
   return Buffer.from(buf.buffer, buf.byteOffset + start, Math.min(end - start, textBytesMax)).toString();
 }

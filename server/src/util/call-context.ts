@@ -1,5 +1,5 @@
-// Presents a call of Corvo's transport as the handler context and the request that Connect services and interceptors
-// expect.
+// Adapts a `Call` from Corvo's own transport to the `HandlerContext` and `UnaryRequest` interfaces that Connect
+// services and interceptors expect.
 import type { DescMethod, DescMethodUnary, DescService, Message } from "@bufbuild/protobuf";
 import {
   type ContextValues,
@@ -13,19 +13,22 @@ import type { Call } from "@corvo/transport";
 
 const callKey = createContextKey<Call | undefined>(undefined, { description: "call" });
 
-/** Returns the call for which a service's method runs. */
+/** Returns the underlying `Call` from a Connect handler's context. */
 export function callOf(context: HandlerContext): Call {
   return context instanceof CallContext ? context.call : callIn(context.values);
 }
 
-/** Returns the call for which an interceptor runs. */
+/** Returns the underlying `Call` from the context values of a request that an interceptor receives. */
 export function callIn(values: ContextValues): Call {
   const call = values.get(callKey);
   if (call === undefined) throw new Error("internal error: an API method was called outside a request");
   return call;
 }
 
-/** Presents a call to a Connect service. Headers and the abort signal are created only if the service asks for them. */
+/**
+ * Implements Connect's `HandlerContext` on top of a `Call`. Headers and the abort signal are created only if the
+ * service asks for them.
+ */
 export class CallContext implements HandlerContext {
   private headersOut: Headers | undefined;
   private trailersOut: Headers | undefined;
@@ -82,7 +85,7 @@ export class CallContext implements HandlerContext {
   }
 }
 
-/** Presents a unary call to Connect interceptors. */
+/** Implements Connect's `UnaryRequest` on top of a `Call`, so that interceptors can read it. */
 export class InterceptedCall implements UnaryRequest {
   readonly stream = false;
 

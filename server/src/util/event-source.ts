@@ -1,5 +1,6 @@
-// Helps to keep a browser's `EventSource` connected to a job's output. An `EventSource` reconnects when a stream closes, but
-// gives up for good on an error status. A node that cannot serve it at the moment therefore sends an empty stream.
+// Helps keep a browser's `EventSource` connected to a job's output stream. An `EventSource` reconnects when a stream
+// closes, but stops permanently after an HTTP error status. A node that temporarily cannot serve the output therefore
+// responds with an empty stream instead of an error.
 
 import type { ServerResponse } from "node:http";
 import type { NodeRequest, NodeResponse } from "@corvo/transport";

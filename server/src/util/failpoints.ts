@@ -17,7 +17,10 @@ export function killAtFailpoint(given: string | undefined): void {
   setFailpointHook(passed);
 }
 
-/** Reports that the storage package, which has its own failpoint names, has passed a failpoint. */
+/**
+ * Called when the storage package reaches one of its own failpoints. Kills the process if `CORVO_FAILPOINT` asks for
+ * that.
+ */
 export function atStorageFailpoint(name: string): void {
   passed(name);
 }

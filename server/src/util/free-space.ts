@@ -17,8 +17,9 @@ export function freeBytesOf(directory: string): Promise<number> {
 const measurementMs = 1000;
 
 /**
- * Returns a function that gives the latest measurement of a disk's free space without waiting. Using a measurement that is
- * a second old starts the next one, so an idle server measures nothing.
+ * Returns a function that gives the latest measurement of a disk's free space without waiting. If the last measurement
+ * started at least a second ago, a call also starts a new one in the background. An idle server therefore measures
+ * nothing.
  */
 export function recentFreeSpace(directory: string, clock: Clock): () => FreeDisk | undefined {
   let latest: FreeDisk | undefined;

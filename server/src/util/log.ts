@@ -34,8 +34,9 @@ const sameLinesMax = 100;
 const floodMs = 10_000;
 
 /**
- * Limits repeated lines, because callers could otherwise fill the disk and bury other lines. Lines above the limit are
- * only counted. The `debug` level has no limit, because whoever selects it wants to see every request.
+ * Limits how often the same message is logged, because clients could otherwise fill the disk and bury other messages.
+ * Lines above the limit are dropped, and their number is logged later. The `debug` level has no limit, because it is
+ * meant to show every request.
  */
 function withoutFloods(log: Log): Log {
   const counts = new Map<string, { level: "info" | "warn" | "error"; lines: number }>();
@@ -93,8 +94,8 @@ function openOutput(level: (typeof levels)[number], format: "text" | "json"): Lo
 }
 
 /**
- * Ignores an error from writing the log, which means that its reader has exited or its disk is full. An exception here
- * would itself be logged, and fail again without end.
+ * Ignores an error from writing the log, which occurs if the process reading it has exited or the disk is full.
+ * Throwing would cause an endless loop, because logging the exception would fail in the same way.
  */
 function dropLines(): void {}
 

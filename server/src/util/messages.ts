@@ -16,7 +16,10 @@ import { JobState } from "@corvo/gen/corvo/v1/job_pb.js";
 import { malformedText, messageParts, partsRefusal, type Refusal } from "@corvo/protocol";
 import { RpcError, rejected } from "@corvo/transport";
 
-/** Unknown fields are dropped. Keeping one of 2 bytes takes 300 bytes, so a body of 16 MiB could use up all memory. */
+/**
+ * Unknown protobuf fields are dropped when decoding. Keeping a 2-byte field takes 300 bytes of memory, so a 16 MiB
+ * request could exhaust the server's memory.
+ */
 const withoutUnknownFields = { readUnknownFields: false };
 
 /**

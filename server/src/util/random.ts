@@ -1,4 +1,4 @@
-// The source of randomness for the packages that take it as an argument.
+// Provides the random number source that the server passes to Corvo's other packages.
 import { randomFillSync } from "node:crypto";
 import type { Random } from "@corvo/protocol";
 

@@ -1,4 +1,5 @@
-// A small histogram of the durations of the last 30 to 60 seconds, for percentiles in the status.
+// A small histogram of the durations recorded in the last 30 to 60 seconds. It provides the percentiles in the node's
+// status.
 
 /** Each bucket's upper bound is 10 % above that of the previous bucket. */
 const step = 1.1;

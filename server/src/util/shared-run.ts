@@ -1,8 +1,8 @@
 // Merges concurrent calls of an asynchronous function into one.
 
 /**
- * Returns a function whose concurrent callers share one run of `read`. Use it for file operations that unauthenticated
- * callers can trigger, because each takes a file descriptor and one of the threads that also write the log.
+ * Wraps `read` so that concurrent callers share a single call. Use it for file operations that unauthenticated clients
+ * can trigger, because each operation takes a file descriptor and a thread from the pool that also writes the Raft log.
  */
 export function sharedRun<T>(read: () => Promise<T>): () => Promise<T> {
   let running: Promise<T> | undefined;

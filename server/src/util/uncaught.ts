@@ -18,9 +18,9 @@ class BackgroundTaskFailed extends Error {
 }
 
 /**
- * Lets a promise run without waiting for it. If it rejects, the error is logged and the server keeps running, whereas in
- * a test it is an unhandled rejection. Code that talks to other nodes must use this instead of `void`, which the linter
- * enforces, so that nothing a peer sends can end the process. `task` describes the work for the log.
+ * Runs a promise in the background. If it rejects, a running server logs the error and continues, while a test sees an
+ * unhandled rejection. Code that talks to other nodes must use this instead of `void`, so that no message from a peer
+ * can crash the process. The linter enforces that rule. `task` describes the work in the log message.
  */
 export function detach(task: string, work: Promise<unknown> | undefined): void {
   work?.catch((cause) => {

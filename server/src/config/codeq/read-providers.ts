@@ -5,8 +5,9 @@ import type { CodeqSettings, ProviderSettings } from "./settings.js";
 export type Providers = Pick<CodeqSettings, "producer" | "worker">;
 
 /**
- * Returns the token providers for producers and for workers. Each comes from a setting such as `producerAuthProvider`
- * and its configuration, or else from the JWKS settings. A configuration can be an object or JSON text.
+ * Returns the token providers for producers and for workers. A provider is read from a pair of settings such as
+ * `producerAuthProvider` and `producerAuthConfig`, whose configuration can be an object or JSON text. Without that
+ * pair, the JWKS settings are used.
  */
 export function readProviders(value: (name: string) => unknown, clockSkewMs: number, notices: string[]): Providers {
   const text = (name: string): string => String(value(name) ?? "").trim();
@@ -39,7 +40,7 @@ export function readProviders(value: (name: string) => unknown, clockSkewMs: num
 }
 
 const timeoutMsDefault = 5000;
-/** This provider rejects every token. It takes the place of one whose settings are invalid. */
+/** A token provider that rejects every token. It is used in place of a provider whose settings are invalid. */
 const rejectsAll: ProviderSettings = { type: "multi", providers: [] };
 
 /** Parses one provider's configuration, and returns undefined if it is invalid. */

@@ -85,7 +85,10 @@ const ignored: Readonly<Record<string, readonly [variable: string, why: string]>
   requeueInspectLimit: ["REQUEUE_INSPECT_LIMIT", "delayed tasks become ready as soon as they are due"],
 };
 
-/** Many applications use these variables, so they count only if a variable that is specific to codeQ is set too. */
+/**
+ * Many applications use these environment variables. Corvo therefore treats them as codeQ settings only if a variable
+ * that is specific to codeQ is also set.
+ */
 const common = new Set(["PORT", "ENV", "LOG_LEVEL", "LOG_FORMAT", "TIMEZONE", ...variablesOf("tracing")]);
 
 function variablesOf(prefix: string): string[] {
@@ -172,8 +175,8 @@ function address(text: string): StreamAddress | undefined {
 }
 
 /**
- * Gives the gRPC streams the ports that codeQ clients expect, unless others were set. These default ports stay closed
- * on a server that has no codeQ settings or listens on a random port.
+ * Returns the settings with codeQ's default ports for any gRPC stream that has no address: 9091 for workers and 9092
+ * for producers. The default ports are not opened if the server has no codeQ settings or listens on a random port.
  */
 export function withStreams(settings: CodeqSettings, { host, port }: { host: string; port: number }): CodeqSettings {
   if (settings === codeqDefaults) return settings;

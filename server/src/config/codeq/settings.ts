@@ -38,8 +38,8 @@ export interface CodeqSettings {
   /** Whether the header `X-Role: ADMIN` makes a producer an administrator. */
   isDevelopment: boolean;
   /**
-   * Decides the tenant of a token that names none: `claims` uses the default tenant, and `strict` uses the token's
-   * subject. With `off`, every token gets the default tenant.
+   * Decides which tenant a token belongs to if the token does not name a tenant. `claims` uses the default tenant, and
+   * `strict` uses the token's subject. With `off`, every token belongs to the default tenant.
    */
   tenancy: "claims" | "strict" | "off";
   allowedClockSkewMs: number;
@@ -59,7 +59,9 @@ export interface CodeqSettings {
   /** The folder for artifacts. If it is empty, they are stored in `artifacts` in the data directory. */
   localArtifactsDir: string;
   rateLimit: Readonly<Record<"producer" | "worker" | "webhook" | "admin", BucketSettings>>;
-  /** The address of the workers' stream. Each stream stays closed if its address is undefined. */
+  /**
+   * The address of the gRPC stream for workers. If a stream's address is undefined, the server does not open its port.
+   */
   workerStream: StreamAddress | undefined;
   producerStream: StreamAddress | undefined;
   /** codeQ's tracing settings, translated into OpenTelemetry's environment variables. */

@@ -3,8 +3,9 @@
 import { type ByteRange, eachJsonField, eachJsonItem, isNamed, textOf } from "@corvo/protocol";
 
 /**
- * A value in a job's tags or checkpoint. Clients can write any JSON there, so only strings are ever parsed. An object
- * could be mistaken for another type, and `JSON.parse` takes 75 ms for 256 KB of nested objects.
+ * An unparsed JSON value in a job's tags or checkpoint. Clients can write any JSON there, so this class only ever
+ * parses strings. Parsing objects would be unsafe: one could be mistaken for a value of another type, and `JSON.parse`
+ * takes 75 ms for 256 KB of nested objects.
  */
 export class StoredJson {
   constructor(

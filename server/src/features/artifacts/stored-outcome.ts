@@ -1,4 +1,5 @@
-// Reads the outcome that a codeQ worker has stored with a finished job, including its artifacts. Both APIs show them.
+// Reads the outcome that a codeQ worker has stored with a finished job, including its artifacts. Both Corvo's API and
+// the codeQ-compatible API use this.
 
 import { type JobRecord, JobState } from "@corvo/engine";
 import { checkJson, limits } from "@corvo/protocol";
@@ -7,14 +8,17 @@ import { StoredJson } from "./stored-json.js";
 /** What a codeQ worker has reported in addition to a job's result. It is stored in the checkpoint's field `codeq`. */
 export interface Outcome {
   /**
-   * Marks a task that its worker has failed. A retry keeps the checkpoint, so this counts only while the job is
-   * cancelled.
+   * Set if the worker reported the task as failed, which Corvo stores as a cancelled job. A retry keeps the checkpoint
+   * and with it this field, so the field is ignored unless the job is currently cancelled.
    */
   status?: "FAILED";
   /** The result of a failed task, as JSON text. A completed job stores its result in the usual place. */
   result?: string;
   error?: string;
-  /** The artifacts of a failed or imported task. Those of a completed job are stored by its acknowledgement. */
+  /**
+   * The artifacts of a failed or imported task. A completed job's artifacts are not stored here, but in the job's own
+   * `artifacts` field.
+   */
   artifacts?: StoredArtifact[];
 }
 

@@ -12,7 +12,10 @@ import { sortSteps } from "./sort-steps.js";
 /** Other work can run after this many IDs have been parsed. */
 const stepIds = 1_000;
 
-/** The jobs of a bulk action, oldest first. */
+/**
+ * The jobs selected for a bulk action, oldest first. `seqs` has their sequence numbers and `times` their creation
+ * times.
+ */
 export interface Chosen {
   /** The filter that selected the jobs, as the audit log shows it. It is undefined if they were listed by ID. */
   filter?: string;
@@ -24,7 +27,10 @@ export interface Chosen {
   damagedJobIds?: string[];
   /** The state that each job had in the preview. If this is set, jobs that have changed since then are skipped. */
   states?: Uint8Array;
-  /** The fencing token and the log index at the time of the preview. */
+  /**
+   * The newest fencing token and the Raft log index at the time of the preview. They are used to detect jobs that have
+   * changed since then.
+   */
   since?: BulkTaskRecord["since"];
 }
 
@@ -38,7 +44,8 @@ interface ParsedId {
 const archived = new ArchivedJobReader();
 
 /**
- * Returns the jobs with these IDs. Those that `reads` cannot see count as unknown. Rejects if the caller disconnects.
+ * Returns the jobs with these IDs. A job that the caller may not see through `reads` counts as unknown. The promise
+ * rejects if the caller disconnects.
  */
 export async function chosenByIds(
   call: Call,
@@ -55,7 +62,10 @@ export async function chosenByIds(
   };
 }
 
-/** Parses the IDs. Returns the number of distinct IDs, and those that could belong to a job, oldest first. */
+/**
+ * Parses job IDs. `asked` is the number of distinct IDs, and `named` lists the IDs that could belong to a job, oldest
+ * first.
+ */
 function* readIds(
   reads: Reads,
   ids: readonly string[],

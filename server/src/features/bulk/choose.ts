@@ -33,15 +33,15 @@ export interface BulkContext extends SearchDeps {
   runner: Pick<BulkRunner, "wake">;
 }
 
-/** Returns a key that is equal for callers who can see the same jobs. */
+/** Returns a key that describes which jobs the caller may see. Callers with the same access get the same key. */
 export function whoSeesThis(call: Call): string {
   const who = principalOf(call);
   return who === undefined || who.seesAll ? "" : JSON.stringify([who.namespace, who.identity.queueScope]);
 }
 
 /**
- * Selects the jobs of a bulk action. An approval or a rejection applies only to the holds that the jobs had in the
- * preview, or that they have now if there was none.
+ * Selects the jobs of a bulk action. `approve` and `reject` must not affect a job that was put on hold after the
+ * request or its preview, so for these actions the result also records when the jobs were selected.
  */
 export async function choose(deps: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
   if (request.action !== "approve" && request.action !== "reject") return chooseJobs(deps, call, request);
@@ -95,7 +95,7 @@ export async function select(deps: BulkContext, call: Call, given: SearchFilter,
   const conditions = Object.values(filter).filter(
     (value) => value !== undefined && value !== "" && value !== false && !(Array.isArray(value) && value.length === 0),
   );
-  // Unlike other empty values, an empty limit key and `suspended: false` are conditions.
+  // Empty values normally do not count as conditions. An empty `limitKey` and `suspended: false` are exceptions.
   if (conditions.length === 0 && filter.limitKey === undefined && filter.suspended === undefined)
     throw required("A bulk filter needs at least one condition, such as a queue or a state.", "filter");
   const view = await fresh(deps, call, minIndex);

@@ -1,6 +1,6 @@
-// Applies a bulk action to one block of jobs, by logging commands of a bounded size. The engine cannot read the
-// archive, so these commands carry the records of finished jobs. If a job changes while its record is being read, the
-// engine reports that, and the job is sent again.
+// Applies a bulk action to a block of jobs by writing commands of limited size to the Raft log. Finished jobs are
+// stored on disk in the archive, which the engine cannot read, so the commands include those jobs' records. If a job
+// changes while its record is being read, the engine reports this, and the job is sent again in another command.
 
 import type { BulkTaskRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -15,13 +15,16 @@ import { toRpcError } from "../../util/messages.js";
 
 /** The maximum size of one command, including the records of finished jobs. */
 const chunkBytesMax = 2 * 1024 * 1024;
-/** Reading from the archive stops at this size, until the records have been sent. */
+/**
+ * Once this many bytes of job records have been read from the archive, they are sent to the log before more are read.
+ */
 const readBytesMax = 1024 * 1024;
-/** The most that one dependency adds to a command, including the name of its queue. */
+/** The maximum number of bytes that one of a job's dependencies adds to a command, including its queue name. */
 const dependencyBytes = 320;
 /**
- * The action gives up after this many rounds in which no job got an outcome, because each changed while its record was
- * being read. A command with too much work always handles at least one job, so it does not count.
+ * A bulk action gives up on the remaining jobs after this many rounds without progress. That happens if every job
+ * changes while its record is being read. A command that is too large to finish at once still handles at least one job,
+ * so it counts as progress.
  */
 const triesMax = 8;
 
@@ -33,34 +36,44 @@ export type ChunkLog = Pick<Replica, "engine" | "call">;
 /** Describes an action and the jobs to apply it to. `seqs`, `times` and `states` have one item for each job. */
 export interface BulkWork {
   verb: Verb;
-  /** The target queue, the new priority, or whether a cancellation is forced. */
+  /** The action's argument: the target queue of a move, the new priority, or whether a cancellation is forced. */
   more: string | boolean;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
   /** The positions in `seqs` of the jobs that have no outcome yet. */
   places: number[];
-  /** The serial of the background task, or 0 if the action runs within its request. */
+  /**
+   * The serial number of the background task that runs this action, or 0 if the action runs directly in the request.
+   */
   task: number;
   block: number;
-  /** The state that each job must still have. If this is undefined, jobs that have changed are not skipped. */
+  /**
+   * The state that each job is expected to be in. A job in another state is skipped. If this is undefined, states are
+   * not compared.
+   */
   states?: Uint8Array;
   since?: BulkTaskRecord["since"];
   note: string;
   log: Pick<Log, "warn">;
   /** Receives the IDs of the jobs that are skipped because of a damaged record. */
   damagedJobIds?: string[];
-  /** The caller on whose behalf the commands run. For a task, the engine uses the caller who started it instead. */
+  /**
+   * The caller on whose behalf the commands run. For a background task, the engine instead uses the caller who started
+   * the task.
+   */
   caller: Caller & { client?: string };
   /**
-   * Makes work without a task safe to repeat. Its commands get this ID and a consecutive number, so a retry first receives
-   * the outcomes of the commands that have already run, and then continues with the other jobs.
+   * Makes the request safe to retry when it does not run as a background task. Each command gets this ID plus a
+   * consecutive number. A retry therefore receives the stored outcomes of the commands that already ran, and then
+   * continues with the remaining jobs.
    */
   request?: { id: string; hash: Uint8Array };
 }
 
 /**
- * Applies an action to the jobs, and returns their outcomes by position. Throws if a whole command is rejected.
- * `prepared` is an earlier result of `itemsOf`, whose records are read again if they turn out to be outdated.
+ * Applies a bulk action to the jobs in `work`, and returns each job's outcome by its index in `work.seqs`. Throws if
+ * the engine rejects a whole command. `prepared` can hold items that `itemsOf` built in advance. Any that turn out to
+ * be outdated are built again.
  */
 export async function runChunk(
   replica: ChunkLog,
@@ -99,7 +112,7 @@ export async function runChunk(
   return outcomes;
 }
 
-/** One job of a command. */
+/** The encoded request for one job in a bulk command. `at` is the job's index in `BulkWork.seqs`. */
 export interface Item {
   at: number;
   flags: number;
@@ -156,11 +169,15 @@ export async function itemsOf(
 }
 
 /**
- * The records of finished jobs by sequence number. A job that will run again also lists the dependencies to look up.
+ * Maps sequence numbers to the records of finished jobs. If the action runs the job again, `dependencies` lists the
+ * jobs that it depends on, which must be looked up too.
  */
 type Records = Map<number, FinishedJob & { dependencies: readonly number[] }>;
 
-/** Reads records until they reach `readBytesMax`. If `isAll` is true, the remaining jobs have no record. */
+/**
+ * Reads job records from the archive until their total size reaches `readBytesMax`. `isAll` is true if reading did not
+ * stop at that limit, so a job that is missing from `records` has no readable record.
+ */
 async function readRecordsUpToLimit(
   { engine }: ChunkLog,
   archive: FinishedJobs,
@@ -185,8 +202,9 @@ async function readRecordsUpToLimit(
 }
 
 /**
- * Logs one command, and returns the outcomes by position. If an earlier attempt of the request has used this number,
- * the engine returns that attempt's outcomes, which can be for other jobs.
+ * Writes one bulk command to the Raft log, and returns each job's index and outcome. If an earlier attempt of the same
+ * request already sent a command with this `number`, the engine returns that command's outcomes instead, which may be
+ * for different jobs.
  */
 async function send(
   replica: ChunkLog,

@@ -6,7 +6,10 @@ import { rejected } from "@corvo/transport";
 
 const filterCharsMax = 800;
 
-/** Returns a filter as JSON. Values that quote the content of jobs are hidden, because they must be erased with the jobs. */
+/**
+ * Formats a search filter as JSON for the audit log. Values that may contain job data are masked, because such data
+ * must not outlive the jobs when they are erased.
+ */
 export function describeFilter(filter: SearchFilter): string {
   const shown = { ...filter, tags: Object.fromEntries(Object.keys(filter.tags).map((name) => [name, "***"])) };
   for (const field of ["payloadContains", "payloadJq", "errorContains"] as const) shown[field] &&= "***";

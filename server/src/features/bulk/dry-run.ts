@@ -1,4 +1,5 @@
-// Counts what a bulk action would do. Like a preview, it judges each job by its state and its holds.
+// Counts the jobs that a bulk action would change or skip, without changing anything. Like a preview, it looks only at
+// each job's state and, for a held job, at why it is held.
 
 import { JobState, type Reads } from "@corvo/engine";
 import { bulkBlockJobs, bulkFits, formatJobId, parseJobId } from "@corvo/protocol";
@@ -7,7 +8,10 @@ import { type Call, Turn } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
 import type { Chosen } from "./by-ids.js";
 
-/** Whether these actions apply to a held job depends on the kinds of its holds. */
+/**
+ * For these actions, a held job's state is not enough to tell whether the action applies. It also depends on why the
+ * job is held.
+ */
 export const actionsOnHolds: readonly string[] = ["cancel", "hold", "approve", "reject"];
 
 export async function countDryRun(

@@ -1,4 +1,5 @@
-// Remembers the jobs that the preview of a bulk action has found, so that the action can later apply to exactly those.
+// Remembers which jobs the preview of a bulk action matched, so that the action can later be applied to exactly those
+// jobs.
 
 import { randomBytes } from "node:crypto";
 import type { Selection } from "@corvo/view";
@@ -20,7 +21,10 @@ export interface Previewed extends Selection {
 interface Preview {
   selection: Previewed;
   untilMs: number;
-  /** Identifies the callers who may use the preview, because they can see the same jobs. */
+  /**
+   * The key from `whoSeesThis` for the caller who created the preview. Only callers with the same access may use the
+   * preview.
+   */
   owner: string;
 }
 
@@ -31,8 +35,8 @@ export class Previews {
   private readonly held = new Map<string, Preview>();
 
   /**
-   * Stores a preview and returns its token. If a limit is exceeded, the owner who uses the most loses their oldest
-   * preview, so that one owner cannot displace the others.
+   * Stores a preview and returns its token. If there are too many previews or too many jobs in them, the oldest preview
+   * of the owner who uses the most is dropped. One owner therefore cannot push out the previews of the others.
    */
   keep(selection: Previewed, owner: string, nowMs: number): string {
     for (const [token, one] of this.held) if (one.untilMs <= nowMs) this.held.delete(token);

@@ -1,5 +1,6 @@
-// Runs bulk tasks in the background. The engine stores each task's jobs in blocks, and the leader logs the commands
-// that work through them. A spread task is paced, so that its jobs are distributed over a given period.
+// Runs bulk actions as background tasks. The engine stores each task's list of jobs in blocks, and the leader processes
+// one block after another by writing commands to the Raft log. A task with `spreadMs` is slowed down, so that its jobs
+// are processed evenly over that period.
 
 import { BulkState, type BulkTaskRecord } from "@corvo/engine";
 import {
@@ -17,18 +18,20 @@ import { type BulkWork, type ChunkLog, type Item, itemsOf, runChunk } from "./ch
 
 /** The delay after a step that has failed or made no progress. */
 const retryDelayMs = 500;
-/** A spread task waits this long whenever it is ahead of its schedule. */
+/** A task that is spread over a period (`spreadMs`) pauses for this long whenever it is ahead of its schedule. */
 const spreadStepMs = 1000;
 
-/** The next block, whose records are read while the current block is being logged. */
+/**
+ * The task's next block of jobs. Their records are read ahead while the current block is being written to the Raft log.
+ */
 interface Ahead {
   block: number;
   items: Promise<Item[]>;
 }
 
 /**
- * Executes bulk tasks block by block while this node is the leader. Progress is in the log, so the next leader
- * continues. Tasks run concurrently, and other work runs between two blocks.
+ * Runs bulk tasks one block of jobs at a time while this node is the leader. Progress is stored in the Raft log, so a
+ * new leader continues where the old one stopped. Tasks run concurrently, and other work can run between blocks.
  */
 export class BulkRunner {
   private readonly running = new Set<number>();
@@ -98,12 +101,12 @@ export class BulkRunner {
           error: (cause as Error).message,
         });
       }
-      // Without a delay, a block without progress would keep the event loop busy and block the server.
+      // Pause if no job was processed. Otherwise this loop would retry at once and block the event loop.
       if (this.replica.engine.bulkTask(id)?.processed === task.processed) await this.pause(retryDelayMs);
     }
   }
 
-  /** Executes the next block. While it is being logged, the following one is prepared. */
+  /** Processes the task's next block of jobs, and meanwhile starts reading the records for the block after it. */
   private async step(task: BulkTaskRecord, ahead: Ahead | undefined): Promise<Ahead | undefined> {
     const block = task.nextBlock;
     failpoint("bulk-block-before");
@@ -127,7 +130,7 @@ export class BulkRunner {
     return { block: block + 1, items };
   }
 
-  /** Executes the next jobs of a spread task. */
+  /** Processes up to `jobs` more jobs of a task that is spread over a period (`spreadMs`). */
   private async spreadStep(task: BulkTaskRecord, jobs: number): Promise<void> {
     const work = this.workOf(task, task.nextBlock);
     work.places.length = Math.min(work.places.length, jobs);

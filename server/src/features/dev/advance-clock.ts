@@ -22,8 +22,9 @@ const pollMs = 100;
 const namedMax = 10;
 
 /**
- * Moves a virtual clock forward by `ms`, from one timer to the next. With `settle`, it waits until the workers are idle
- * before each move. A node has one clock, so this affects the caller's shard and every other shard that the node leads.
+ * Moves the virtual clock forward by `ms`, stopping at each timer on the way. With `settle`, it waits until the workers
+ * are idle before each move. All shards on a node share the clock, so timers fire in the caller's shard and in every
+ * other shard that this node leads.
  */
 export async function advanceClock(
   deps: AdvanceClockDeps,
@@ -65,8 +66,8 @@ async function whenWorkersIdle(deps: Clocked): Promise<void> {
 }
 
 /**
- * Reports whether workers are running jobs or are about to get some. With `mayPoll`, queues without a waiting fetch
- * count too.
+ * Reports whether workers are running jobs or are about to receive some. Normally, available jobs count only if a fetch
+ * is waiting on their queue. With `mayPoll`, they count in any queue, because a worker may be about to fetch.
  */
 function isBusy(deps: Clocked, mayPoll: boolean): boolean {
   const { engine, waiters, pending } = deps.replica;

@@ -1,16 +1,20 @@
-// `corvo dev --seed` shows an hour of history without faking any number: the server starts with its log time in the
-// past, the sample jobs really run while that time is moved forward, and then the clock catches up with the real one.
+// Provides the clock with which `corvo dev --seed` creates an hour of real job history. The server starts with its
+// clock set in the past, and runs the sample jobs while that clock is moved forward. The clock then jumps to the real
+// time.
 import type { Clock } from "@corvo/protocol";
 import { LogClock } from "@corvo/replica";
 
 interface Alarm {
   atMs: number;
   run(): void;
-  /** Cancels the alarm once it has been handed over to the real clock. */
+  /** Cancels the real timer that `catchUp` has created for this alarm. It is undefined until then. */
   cancel?(): void;
 }
 
-/** A log clock that starts in the past and only moves on request. After `catchUp` it is an ordinary log clock. */
+/**
+ * A clock for Raft log timestamps that starts in the past and moves only when `moveTo` is called. After `catchUp`, it
+ * behaves like an ordinary `LogClock`.
+ */
 export class RewoundClock extends LogClock {
   /** The time that the clock shows while it is in the past. It is undefined after `catchUp`. */
   private pastMs: number | undefined;
@@ -56,7 +60,7 @@ export class RewoundClock extends LogClock {
 
   override leadFrom(lastMs: number): number {
     const withoutLeaderMs = super.leadFrom(lastMs);
-    // A data directory that was used before has its own history.
+    // If the log already has entries, the data directory was used before, so switch to the real time at once.
     if (lastMs > 0) this.catchUp();
     return withoutLeaderMs;
   }

@@ -5,8 +5,8 @@ import { chunkHeadBytes, chunkTailBytes, EventEncoder, type EventForm } from "./
 import type { EventFilter } from "./filter.js";
 
 /**
- * The maximum number of events in a block, which usually take 80 KiB. Full blocks start at multiples of this number, so
- * that all slow subscribers share them.
+ * The maximum number of events in a block. A full block usually takes 80 KiB. Full blocks start at sequence numbers
+ * that are multiples of this number, so that subscribers who are catching up can share the same blocks.
  */
 export const blockEvents = 512;
 
@@ -19,9 +19,9 @@ interface Encoded {
 const encoder = new EventEncoder();
 
 /**
- * Consecutive events that are encoded once for all subscribers. The result of each filter is also computed only once.
- * Filters by queue or job use an index instead of checking each event, so that a thousand of them cost little more than
- * one.
+ * A range of consecutive events that is encoded once and shared by all subscribers. The result of each filter is cached
+ * too. Filters by queue or job use an index instead of checking each event, so a thousand such filters cost little more
+ * than one.
  */
 export class EventBlock {
   readonly count: number;
@@ -64,8 +64,8 @@ export class EventBlock {
   }
 
   /**
-   * Returns the encoded events after `seq` that match the filter. Returns undefined if they would have to be encoded
-   * now, but the engine no longer has them.
+   * Returns the block's encoded events that come after `seq` and match the filter. Returns undefined if the events
+   * still need to be encoded for this subscriber, but the engine has already discarded them.
    */
   select(form: EventForm, filter: EventFilter, seq: number): Buffer | undefined {
     const from = Math.max(0, seq + 1 - this.firstSeq);

@@ -1,4 +1,4 @@
-// Keeps the costs of the whole server out of the events that a single namespace receives.
+// Prevents events from revealing server-wide spending to a subscriber who may see only one namespace.
 
 import { eventTypes } from "@corvo/engine";
 import { decodeUtf8 } from "@corvo/protocol";

@@ -8,18 +8,19 @@ import { jobIdBytes, putJobId } from "@corvo/protocol";
 import { revealsOthers } from "./budget-data.js";
 
 /**
- * The wire format of an event. `sse` is a server-sent event in its own HTTP/1.1 chunk, because Corvo 0.3 clients need
- * each event in a single read. `rpc` is a `SubscribeEvent` in the envelope of Connect and gRPC.
+ * The wire format of an event. With `sse`, each server-sent event is in its own HTTP/1.1 chunk, because Corvo 0.3
+ * clients must receive an event in a single read. With `rpc`, each event is a `SubscribeEvent` message with the length
+ * prefix that Connect and gRPC use.
  */
 export type EventForm = "sse" | "rpc";
 
 /**
- * In the form `sse`, the chunk's length comes before the event's text and a line break comes after it. These are their
- * sizes.
+ * The sizes of the HTTP chunk framing around a server-sent event. The head holds the chunk's length, and the tail is a
+ * line break.
  */
 export const chunkHeadBytes = 8;
 export const chunkTailBytes = 2;
-/** The size of the envelope that precedes a message in the form `rpc`. */
+/** The size of the prefix (a flags byte and the length) before each Connect or gRPC message. */
 export const envelopeBytes = 5;
 
 export const gapType = "gap";
@@ -153,7 +154,7 @@ export class EventEncoder {
     this.frame(start);
   }
 
-  /** Adds an encoded event in the form `sse`. */
+  /** Appends the text of a server-sent event to the buffer, wrapped in an HTTP chunk. */
   addSseText(text: string): void {
     const bytes = encoder.encode(text);
     this.ensure(bytes.length + 16);

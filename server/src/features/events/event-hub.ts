@@ -28,7 +28,7 @@ export interface EventSink {
   giveUp(): void;
 }
 
-/** The handle with which a sink resumes or ends its subscription. */
+/** The handle that an `EventSink` uses to resume or end its subscription. */
 export interface Subscription {
   /** The sequence number of the last event that was sent or filtered out. */
   readonly after: number;
@@ -56,7 +56,7 @@ interface Reader extends Subscription {
    * idle.
    */
   position: number;
-  /** Whether the subscriber has all its events, and is in `IdleSubscribers` instead of `readers`. */
+  /** Whether the subscriber has caught up and was moved from `EventHub.readers` to `IdleSubscribers`. */
   quiet: boolean;
   filter: EventFilter;
   sink: EventSink;
@@ -68,30 +68,33 @@ interface Reader extends Subscription {
 /** The hub lets other work run after it has served subscribers for this long. */
 const sliceMs = 1;
 /**
- * After serving subscribers, the hub pauses this many times as long, so that it uses at most an eighth of the event
- * loop.
+ * After serving subscribers, the hub pauses for this multiple of the time that it spent. It therefore uses at most an
+ * eighth of the event loop's time.
  */
 const pauseFactor = 7;
-/** If the event loop's utilization is above `busyShare`, this longer pause limits the hub to a sixteenth. */
+/**
+ * Replaces `pauseFactor` while the event loop's utilization is above `busyShare`. The hub then uses at most a sixteenth
+ * of the event loop's time.
+ */
 const busyPauseFactor = 15;
 const busyShare = 0.7;
 /**
- * The initial estimate of the time that a buffered byte costs when it is written later. Measurements adjust it, up to
- * `msPerByteMax`.
+ * The initial estimate of how many milliseconds the event loop spends on writing one buffered byte to a socket. The hub
+ * adjusts the estimate from measurements, up to `msPerByteMax`.
  */
 const msPerByteFirst = 5e-7;
 const msPerByteMax = 5e-6;
 const keepaliveMs = 15_000;
-/** How long a subscriber may leave its events unread. */
+/** A subscriber that does not read its events for this long is disconnected. */
 const stuckMsMax = 60_000;
 /** The maximum size of the encoded blocks that are kept for slower subscribers. */
 const blocksBytesMax = 16 * 1024 * 1024;
 
 /**
- * Sends events to all subscribers. Each event is encoded once, and the events of one turn of the event loop are sent
- * together. A slow subscriber is served from the events that the engine keeps. If those are gone, it gets a `gap` event
- * that says which ones it has missed. However many subscribers and events there are, the hub uses at most an eighth of
- * the event loop, or a sixteenth while the server is busy.
+ * Sends events to all subscribers. Each event is encoded once, and events from the same turn of the event loop are sent
+ * together. A slow subscriber catches up from the recent events that the engine keeps in memory. If the engine has
+ * already discarded them, the subscriber gets a `gap` event with the range that it missed. The hub uses at most an
+ * eighth of the event loop's time, or a sixteenth while the server is busy.
  */
 export class EventHub {
   readonly counters: HubCounters = { subscribers: 0, sentBytes: 0, gaps: 0, missed: 0, dropped: 0, busyMs: 0 };
@@ -100,7 +103,10 @@ export class EventHub {
   private readers: Reader[] = [];
   private readonly quiet: IdleSubscribers<Reader>;
   private next = 0;
-  /** The estimated cost of the recent writes that the operating system has not accepted yet. */
+  /**
+   * The estimated time that the event loop will still spend on recent writes, whose data is buffered because the
+   * operating system has not accepted it yet.
+   */
   private owedMs = 0;
   private msPerByte = msPerByteFirst;
   private loop = hooks.eventLoopUtilization();
@@ -120,7 +126,10 @@ export class EventHub {
   constructor(
     private readonly events: EventLog,
     readonly clock: Clock,
-    /** Measures the work for subscribers and the pauses after it. That is real time even if `clock` stands still. */
+    /**
+     * The clock that measures how long serving subscribers takes, and times the pauses in between. It follows real time
+     * even if `clock` is stopped.
+     */
     private readonly workClock = systemClock,
   ) {
     this.quiet = new IdleSubscribers(events);
@@ -153,12 +162,14 @@ export class EventHub {
    */
   subscribe(filter: EventFilter, after: number | undefined, sink: EventSink): Subscription {
     const nowMs = this.clock.monotonicMs();
-    // A position after all events belongs to another data directory, and would wait forever.
+    // A position beyond the last event must come from a different data directory. It is capped, because the subscriber
+    // would otherwise wait forever.
     const given = after === undefined ? this.events.lastSeq : Math.min(after, this.events.lastSeq);
     const position = this.events.resumeAfter?.(given) ?? given;
     const { quiet } = this;
     const reader: Reader = {
-      // 0 means all stored events. Nothing is missing then, however many were dropped before.
+      // Position 0 asks for all events that are still stored, so older events that were discarded are not reported as a
+      // gap.
       position: position === 0 ? this.events.firstSeq - 1 : position,
       quiet: false,
       get after() {
@@ -243,7 +254,7 @@ export class EventHub {
       if (this.workClock.monotonicMs() - startMs > sliceMs) break;
     }
     const endMs = this.workClock.monotonicMs();
-    // CPU time caps the measurement, because other processes may have used much of the elapsed time.
+    // Count no more than the CPU time used, because other processes may have run during much of the elapsed time.
     const cpu = process.cpuUsage(startCpu);
     const spentMs = Math.min(endMs - startMs, (cpu.user + cpu.system) / 1000);
     this.updateByteCost(this.counters.sentBytes - sentBefore, spentMs);
@@ -263,7 +274,10 @@ export class EventHub {
     return utilization > busyShare;
   }
 
-  /** Updates the estimated cost of a byte. Runs that sent little data are too imprecise, and are ignored. */
+  /**
+   * Updates `msPerByte`, the estimated time to send one byte. Measurements of less than 256 KiB are too imprecise, and
+   * are ignored.
+   */
   private updateByteCost(bytes: number, spentMs: number): void {
     if (bytes < 256 * 1024) return;
     this.msPerByte += (Math.min(spentMs / bytes, msPerByteMax) - this.msPerByte) / 16;
@@ -286,7 +300,8 @@ export class EventHub {
       // position, so that they share encoded blocks.
       const to = reader.fellBehind ? Math.max(this.mergePoint() - 1, events.firstSeq - 1) : events.firstSeq - 1;
       reader.fellBehind = true;
-      // The next events follow the gap at once. Otherwise the subscriber would lose events again before its next turn.
+      // Report the gap, and send the following events in this same call. Otherwise those events could be discarded too
+      // before the subscriber is served again.
       this.gap(reader, to);
     }
     const block = this.blockAt(reader.position + 1, reader.sink.form);
@@ -304,8 +319,9 @@ export class EventHub {
   }
 
   /**
-   * Returns the position at which subscribers continue after repeated gaps. It is three quarters of the way through the
-   * stored events, and stays the same until that event is about to be dropped.
+   * Returns the sequence number at which all subscribers that keep falling behind resume, so that they can share
+   * encoded blocks. It is chosen three quarters of the way through the stored events, and stays fixed until that event
+   * is about to be discarded.
    */
   private mergePoint(): number {
     const { firstSeq, lastSeq } = this.events;
@@ -334,13 +350,15 @@ export class EventHub {
     reader.lastSeenMs = this.clock.monotonicMs();
     this.counters.sentBytes += bytes.length;
     reader.sink.write(bytes);
-    // What the operating system did not accept at once also costs time of the event loop later.
+    // Bytes that the operating system has not accepted yet will take event loop time later, so add that estimated time
+    // to the hub's cost.
     this.owedMs += Math.min(bytes.length, reader.sink.unsent?.() ?? 0) * this.msPerByte;
   }
 
   /**
-   * Returns the block that contains an event, and creates it if needed. Full blocks start at multiples of their size,
-   * so that slow subscribers share them. The newest events have smaller blocks, one per turn.
+   * Returns the block that contains the event `seq`, and creates the block if needed. Full blocks start at multiples of
+   * `blockEvents`, so that slow subscribers can share them. The newest events do not fill a block yet, and get a
+   * smaller block in each turn of the event loop.
    */
   private blockAt(seq: number, form: EventForm): EventBlock {
     const { events } = this;

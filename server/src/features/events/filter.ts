@@ -16,7 +16,10 @@ export interface EventQuery {
 /** The maximum length of each list in a query, because an open stream keeps its filter in memory. */
 const namesMax = 1000;
 
-/** Throws if a list is too long, or has a queue that the caller must not name. */
+/**
+ * Returns the query if it is valid. Throws if one of its lists is too long, or if the caller may not filter by one of
+ * its queues.
+ */
 export function checkQuery<Query extends EventQuery>(query: Query, view: EventView | undefined): Query {
   const lists = { queues: query.queues, job_ids: query.jobIds, types: query.types };
   for (const [field, { length }] of Object.entries(lists))
@@ -37,8 +40,8 @@ export function splitQuery({ queues, jobIds, types }: EventQuery, view: EventVie
 const knownTypes = new Set<string>([...eventTypes, "gap"]);
 
 /**
- * Returns the `Corvo-Warning` for a filter with an unknown type or a pattern. These are not errors, because Corvo 0.3
- * accepted them.
+ * Returns the text of the `Corvo-Warning` header if a filter has an unknown event type or a `*` in a queue name. Such
+ * filters are not rejected, because Corvo 0.3 accepted them.
  */
 export function filterWarning({ types, queues }: EventQuery): string | undefined {
   const unknown = types.find((type) => !knownTypes.has(type.trim().toLowerCase()));
@@ -51,7 +54,7 @@ export interface EventView {
   readonly key: string;
   sees(queue: string): boolean;
   shown(queue: string): string;
-  /** Throws if a filter must not name this queue. */
+  /** Throws if the caller may not use this queue name in a filter. */
   readonly checkName?: (queue: string) => void;
 }
 
@@ -64,11 +67,13 @@ export class EventFilter {
   /** The names of the queues that match, or undefined if all do. */
   readonly queues: ReadonlySet<string> | undefined;
   /**
-   * The jobs that match, by the low 40 bits of their sequence numbers as in their IDs. It is undefined if all jobs
-   * match.
+   * The jobs that match, or undefined if all jobs match. Each job is identified by the low 40 bits of its sequence
+   * number, which is the part that a job ID contains.
    */
   readonly jobs: ReadonlySet<number> | undefined;
-  /** Has a 1 at the number of each event type that matches. It is undefined if all types match. */
+  /**
+   * A lookup table indexed by event type number, with 1 for each type that matches. It is undefined if all types match.
+   */
   readonly types: Uint8Array | undefined;
 
   constructor(
@@ -108,8 +113,8 @@ export function eventViewOf(principal: Principal | undefined): EventView | undef
     key: JSON.stringify([principal.namespace, identity.queueScope]),
     sees: (queue) => (queue === "" ? !strict : mayKnowQueue(principal, queue)),
     shown: (queue) => ownName(principal, queue),
-    // An admin of a sharded server gets an error for another namespace's queue, such as `acme::mail`. That filter works
-    // with one shard, and an empty stream would hide the difference.
+    // On a sharded server, an admin who filters by another namespace's queue, such as `acme::mail`, gets an error. The
+    // same filter works on a server with one shard, so a silently empty stream would be misleading.
     checkName: principal.ownsServerSettings ? (queue) => fullName(principal, queue) : undefined,
   };
 }

@@ -10,9 +10,9 @@ const keepaliveText = ":keepalive\n\n";
 const keepaliveChunk = Buffer.from(`${keepaliveText.length.toString(16)}\r\n${keepaliveText}\r\n`);
 
 /**
- * Subscribes a request to the hub. Over HTTP/1.1 each event has its own chunk, because Corvo 0.3 clients lose events
- * that are split. `seen` is the log index that this node has applied, and the stream has every event from its start
- * position up to that index.
+ * Serves an HTTP request as a stream of server-sent events from the hub. Over HTTP/1.1, each event is sent in its own
+ * chunk, because Corvo 0.3 clients lose events that are split. `seen` is the last Raft log index that this node has
+ * applied. It is sent in a response header, and the stream includes all events up to that index.
  */
 export function serveEvents(
   hub: EventHub,
@@ -30,14 +30,15 @@ export function serveEvents(
   const filter = new EventFilter(selection, view);
   const warning = filterWarning(selection);
   const header = req.headers["last-event-id"];
-  // A reconnecting browser sends its last position in this header. The query contains only the initial one.
+  // A reconnecting browser sends its latest position in the `Last-Event-ID` header, while its URL still has the
+  // position that it started from. The header therefore takes precedence.
   const after =
     position(typeof header === "string" ? header : undefined) ??
     position(query.get("last_event_id")) ??
     (query.get("from") === "now" ? undefined : 0);
   const http1 = req.httpVersionMajor === 1;
   const outgoing = res as ServerResponse;
-  // Corvo 0.3 ignores an invalid position, so it cannot be an error.
+  // An invalid event ID causes a warning instead of an error, because Corvo 0.3 ignores it.
   const isIgnored = [header, query.get("last_event_id")].some((text) => text && position(String(text)) === undefined);
   outgoing.writeHead(200, [
     ...(isIgnored

@@ -1,5 +1,6 @@
-// Reads and follows a job's output, for both `ReadOutput` and the server-sent events. Entries come from this node's engine,
-// which has only committed entries and numbers them like every other node. A reader can therefore resume anywhere.
+// Reads and follows a job's output, for both the `ReadOutput` RPC and the server-sent event stream. Output entries are
+// read from this node's own state. They are all committed and have the same numbers on every node, so a client can
+// resume reading on any node.
 
 import { create } from "@bufbuild/protobuf";
 import type { FinalOutput, JobOutput, Reads } from "@corvo/engine";
@@ -35,7 +36,7 @@ export class OutputReader {
   private stopWatching: (() => void) | undefined;
   private wake = (): void => {};
 
-  /** Throws if the caller has a token for another job. `signal` stops the reader. */
+  /** Throws if the caller's token is restricted to a different job. Aborting `signal` stops the reader. */
   constructor(
     private readonly deps: RpcDeps,
     private readonly caller: { principal: Principal | undefined; peer: string },
@@ -53,8 +54,9 @@ export class OutputReader {
   }
 
   /**
-   * Yields the entries in batches. The first batch comes without waiting for the job, and an empty batch keeps the
-   * connection alive. It yields nothing at all if the client already has the job's `end`, and throws if there is no such job.
+   * Yields the job's output entries in batches. The first batch is yielded at once, even if the job has no output yet,
+   * and later empty batches serve as keep-alives. Yields nothing if the client has already received the final `end`
+   * entry. Throws if the job does not exist.
    */
   async *batches(): AsyncGenerator<OutputEntry[]> {
     try {
@@ -77,7 +79,10 @@ export class OutputReader {
     }
   }
 
-  /** One append can wake thousands of readers, so they take turns with each other and with other requests. */
+  /**
+   * Waits for this reader's turn. New output can wake thousands of readers at once, and they must not block other
+   * requests.
+   */
   private nextTurn(): Promise<void> {
     return this.deps.readTurns.next(this.caller);
   }
@@ -130,7 +135,10 @@ export class OutputReader {
     return batch;
   }
 
-  /** Throws if this node is cut off from its cluster, because the client would then wait forever. */
+  /**
+   * Waits until the job's output changes, and meanwhile yields empty batches as keep-alives. Throws if this node is cut
+   * off from its cluster, because the client would otherwise wait forever.
+   */
   private async *keepAliveUntilChanged(): AsyncGenerator<OutputEntry[]> {
     const { clock, cluster } = this.deps;
     while (!this.hasChanged && !this.signal.aborted) {

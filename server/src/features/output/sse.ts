@@ -1,6 +1,7 @@
-// Serves a job's output as server-sent events. The node that gets the request serves it from its own replica instead of
-// forwarding it, so an open stream survives a change of leader. The node catches up with the leader first, because a
-// browser would give up for good if it were told that a new job or key does not exist.
+// Serves a job's output as server-sent events. The node that receives the request serves it from its own replica
+// instead of forwarding it, so an open stream survives a change of leader. The node first catches up with the leader.
+// Otherwise it might not know a newly created job or API key yet and return an error, after which a browser never
+// reconnects.
 
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";

@@ -1,5 +1,6 @@
-// Before a shard's leader asks for an erasure, it finds the deleted and expired jobs that events, webhook deliveries and
-// audit records still quote, and lets the engine remove those quotes.
+// Events, webhook deliveries and audit records can contain copies of a job's data, which the code calls quotes. Before
+// a shard leader erases deleted and expired jobs from disk, it uses this file to find their quotes and tell the engine
+// to remove them.
 
 import { setImmediate } from "node:timers/promises";
 import { create, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
@@ -13,20 +14,25 @@ import type { Shard } from "../../shards/shard.js";
 
 export type ShardDeps = RpcDeps & { readonly shard: Shard };
 
-/** Erases the quotes of the jobs that the shard `own` no longer has. Throws if a command is rejected. */
+/**
+ * Removes the job data that events, webhook deliveries and audit records still hold for jobs that no longer exist in
+ * the shard `own`. Throws if a command is rejected.
+ */
 export async function eraseQuotes(own: ShardDeps, all: readonly ShardDeps[]): Promise<void> {
   const { replica } = own;
   const firstEventSeq = BigInt(replica.engine.firstEventSeq);
   const jobSeqs: bigint[] = [];
   for (const [seq, createdMs] of replica.engine.quotedJobs())
     if (replica.serving && (await isGone([own], formatJobId(createdMs, seq)))) jobSeqs.push(BigInt(seq));
-  // The audit log is in shard 0, and its notes are read before the next command is submitted. This shard's replica has
-  // then applied everything that happened before those notes, so a job that it cannot find is really gone.
+  // Read the notes from the audit log, which is in shard 0, before submitting the command below. Once that command
+  // returns, this shard has applied everything that happened before the notes were written. A job that it then cannot
+  // find has really been deleted.
   const { engine } = all[0].replica;
   const notes = engine.auditedJobNotes();
   await submit(replica, { jobSeqs, firstEventSeq });
 
-  // A record from before a split into shards can be about a job of any shard.
+  // An audit record written before the server was split into shards can refer to a job in any shard, so all shards are
+  // searched.
   const auditSerials: bigint[] = [];
   for (const { serial, namespace, jobId } of notes)
     if ((engine.shardOfNamespace(namespace) ?? 0) === own.shard.number && (await isGone(all, jobId)))

@@ -1,5 +1,5 @@
-// A shard's leader regularly looks for dependencies that were deleted or purged, and lets the engine fail the jobs that
-// would otherwise wait for them for ever.
+// A job can depend on another job that has since been deleted or purged. The shard leader regularly looks for such
+// dependencies, and tells the engine to fail the dependent jobs, which would otherwise wait forever.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { FailDependentsCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
@@ -10,7 +10,10 @@ import { isGone } from "./erase-quotes.js";
 
 const checkIntervalMs = 10_000;
 
-/** Checks one page of the dependencies at each interval, which limits the reads from the archive. */
+/**
+ * Starts the regular check for dependencies that no longer exist. Each check covers only one page of dependencies, to
+ * limit the reads from the archive.
+ */
 export function watchMissingDependencies(deps: RpcDeps): { close(): void } {
   const { replica, clock } = deps;
   let after = "";

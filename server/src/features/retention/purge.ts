@@ -30,7 +30,8 @@ export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, valida
     });
   const purged = { completed: 0n, dead: 0n, cancelled: 0n };
   const timesOf = ({ engine }: Replica) => {
-    // Finish times come from the log's timestamps. Those can be ahead of this node's clock, and an age of 0 must include them.
+    // Jobs' finish times are Raft log timestamps, which can be ahead of this node's clock. Use the later of the two
+    // clocks, so that an age of 0 includes every finished job.
     const nowMs = Math.max(deps.nowMs(), engine.logTimeMs);
     return { nowMs, endedBeforeMs: ageMs === undefined ? undefined : Math.max(0, Math.floor(nowMs - ageMs) + 1) };
   };
@@ -43,7 +44,7 @@ export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, valida
     call.addHeader("corvo-validate-only", "true");
     return purged;
   }
-  // The command can wait for a shard's leader, and the caller can lose its access meanwhile.
+  // The command may have to wait for a shard leader, so check that the caller still has access before it continues.
   const mayContinue = (): boolean => deps.guard.isUnchanged(call);
   noteChange(call);
   const outcomes = await Promise.all(

@@ -1,7 +1,7 @@
-// Frees disk space when it runs short, by giving up whatever the server can do without: first the search index, then the
-// older snapshot and the log that the newest snapshot contains. It never deletes a job whose retention has not expired;
-// only an operator does that, with `corvo job purge`. The shards share one disk, so they take turns:
-// their snapshots could otherwise keep each other from fitting for ever.
+// Frees disk space when it runs low, by deleting data that the server does not need. It deletes the search index first,
+// and then the older snapshot and the log entries that the newest snapshot covers. It never deletes a job before its
+// retention expires; only an operator can do that, with `corvo job purge`. Shards share the disk, so they free space
+// one at a time. If they all wrote snapshots at once, none might ever fit.
 
 import { repeat } from "@corvo/protocol";
 import { indexDeletedMessage, spareBytes } from "../../shards/search-index.js";
@@ -9,12 +9,14 @@ import { eraseQuotes, type ShardDeps } from "./erase-quotes.js";
 import { Retention } from "./retention.js";
 
 const checkIntervalMs = 1000;
-/** A search index that turns out not to fit is rebuilt no more often than this. */
+/** After the search index was deleted to free disk space, the server waits at least this long before rebuilding it. */
 const rebuildPauseMs = 60_000;
 /** A generous estimate of the space that a job with a few tags and an error takes in the search index. */
 const indexBytesPerJob = 1024;
 
-/** Starts the retention of each shard, and the reclaimer. */
+/**
+ * Starts the checks that run every second to delete each shard's expired jobs and to free disk space when it is low.
+ */
 export function startReclaiming(shards: readonly ShardDeps[]): { reclaimer: Reclaimer; close(): Promise<void> } {
   const [{ clock }] = shards;
   for (const deps of shards) deps.shard.eraseQuotes = () => eraseQuotes(deps, shards);
@@ -34,7 +36,7 @@ export function startReclaiming(shards: readonly ShardDeps[]): { reclaimer: Recl
   return { reclaimer, close };
 }
 
-/** What the reclaimer keeps for one shard. */
+/** The state that the `Reclaimer` keeps for one shard. */
 interface Part {
   readonly deps: ShardDeps;
   rebuildAfterMs: number;
@@ -62,7 +64,7 @@ class Reclaimer {
   }
 
   private async checkAll(): Promise<void> {
-    // Every shard gives up its search index before any of them needs room for a snapshot.
+    // Delete the search indexes of all shards first, so that the freed space is available for the snapshots below.
     const short: Part[] = [];
     for (const part of this.parts)
       await this.attempt(part, async () => (await giveUpDerivedData(part)) && short.push(part));
@@ -90,7 +92,10 @@ class Reclaimer {
   }
 }
 
-/** Returns whether disk space is short. If it is not, the shard gets its search index back when that fits. */
+/**
+ * Deletes the shard's search index if disk space is low, and starts rebuilding it once there is enough space again.
+ * Returns whether disk space is low.
+ */
 async function giveUpDerivedData(part: Part): Promise<boolean> {
   const { shard, options, clock } = part.deps;
   const { view, log, replica } = shard;

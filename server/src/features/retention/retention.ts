@@ -1,5 +1,5 @@
-// Turns the nodes' retention flags into the command with which a shard's leader deletes finished jobs. The engine
-// applies the settings of each queue itself.
+// Builds the command that a shard leader uses to delete expired finished jobs, based on the retention flags of all
+// nodes. A queue's own retention settings are applied by the engine.
 
 import type { Purge, Replica } from "@corvo/replica";
 import { deletionSettings } from "../../cluster/settings.js";
@@ -24,11 +24,11 @@ export function defaultRetention(deps: Omit<RetentionDeps, "nowMs">) {
   };
 }
 
-/** Returns the part of a purge that deletes a shard's jobs that are too old or take too much space. */
+/** Returns the purge settings that delete a shard's finished jobs if they are too old or exceed the size limit. */
 function expiredJobs({ options, shards }: RetentionDeps, replica: Replica): Purge {
   const retention = defaultRetention({ options, shards });
   const { maxBytes } = retention;
-  // A shard may use what the others leave free, and always its equal share.
+  // A shard may use the part of the size limit that the other shards do not use, and always at least an equal share.
   let free = maxBytes;
   for (const other of shards) if (other.replica !== replica) free -= other.replica.engine.archiveUsage.finishedBytes;
   const shardMaxBytes = Math.max(free, Math.ceil(maxBytes / shards.length));
@@ -43,7 +43,10 @@ export function everythingExpired(deps: RetentionDeps, replica: Replica): Purge 
 
 /** Runs the retention of one shard while this node leads it. */
 export class Retention {
-  /** Finding expired batches and chains means reading all of them, so it is done only from this monotonic time on. */
+  /**
+   * The monotonic time at which expired batches and chains are next deleted. Finding them requires reading all batches
+   * and chains, so it is not done on every check.
+   */
   private nextFullPurgeMs = 0;
 
   constructor(

@@ -24,7 +24,7 @@ import { tenantOf } from "../../rpc/open-limits.js";
 export interface SearchDeps extends RpcDeps {
   /** The search index of the shard. It is undefined if search is turned off. */
   readonly view: View | undefined;
-  /** Returns the names under which shared limits count a caller. */
+  /** Returns the names that identify a caller in the limits that are shared fairly between clients. */
   readonly clientNames: ClientNames;
 }
 
@@ -104,8 +104,9 @@ export function within(deps: SearchDeps, call: Call): { onlyQueues?: string[] } 
 }
 
 /**
- * Rejects a filter's queue if it looks like a pattern and does not exist, because it would silently match nothing. REST
- * only gets a warning, since Corvo 0.3 accepts such a filter. Call it after any wait, which can bring new queues.
+ * Throws if the filter's queue name contains `*` and no queue has that name, because the filter would silently match
+ * nothing. REST callers get a warning instead, since Corvo 0.3 accepts such a filter. Call this after any `await`,
+ * because the queue may have been created in the meantime.
  */
 export function checkQueueIsNoPattern(deps: SearchDeps, call: Call, { queue }: JobFilter, field: string): void {
   if (!queue?.includes("*")) return;

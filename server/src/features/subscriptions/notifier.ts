@@ -11,7 +11,7 @@ import { codeqNotification, corvoNotification } from "./notification.js";
 import { queuesOf, type Subscription, subscriptionIn, subscriptionPrefix, tenantPrefix } from "./store.js";
 
 export interface NotifierDeps extends Pick<RpcDeps, "replica" | "options" | "clock" | "nowMs" | "guard"> {
-  /** Has the rate limit for notifications to codeQ clients. */
+  /** Provides the rate limiter for notifications to codeQ clients. */
   readonly codeq: { buckets: { webhook: { waitMs(url: string, kind: "queue_ready"): number } } };
   readonly codeqMetrics: { countNotification(kind: "queue_ready", eventType: string, isDelivered: boolean): void };
 }
@@ -20,13 +20,16 @@ interface Subscriber extends Omit<Subscription, "createdBy" | "renewedBy"> {
   id: string;
 }
 
-/** After reloading the subscriptions, the notifier waits this many times as long before it reloads them again. */
+/**
+ * After reloading the subscriptions, the notifier waits for this multiple of the time that the reload took before it
+ * reloads them again.
+ */
 const reloadPauseFactor = 20;
 const subscribeAccess = accessOf(SubscriptionService.method.createSubscription, restExtensions);
 
 /**
- * Chooses the subscribers to notify, and respects the minimum interval of each. Only the leader sends notifications. A
- * failed one is not retried, because workers also look for jobs by themselves.
+ * Notifies subscribers when a queue gets jobs, at most once per subscriber's minimum interval. Only the leader sends
+ * notifications. A failed notification is not retried, because workers also poll for jobs.
  */
 export class ReadyNotifier {
   /** The subscribers of each queue, by the queue's full name. */
@@ -44,7 +47,10 @@ export class ReadyNotifier {
   private readonly inFlight: SharedLimit;
   /** The queues that have new jobs and whose subscribers have not been notified yet. */
   private readonly queuesWithNewJobs = new Set<string>();
-  /** The queues from `late` whose interval has passed, by subscription ID. */
+  /**
+   * The queues whose delayed notifications can now be sent, by subscription ID. They move here from `late` when the
+   * subscriber's minimum interval has passed.
+   */
   private readonly due = new Map<string, Set<string>>();
   private notifying = false;
   /** The number of notifications that have no response yet. */
@@ -99,7 +105,8 @@ export class ReadyNotifier {
 
   private async notifyAboutQueue(queue: string, turn: Turn): Promise<void> {
     const subscribers = [...(this.ofQueue.get(queue) ?? []), ...(this.ofTenant.get(tenantPrefix(queue)) ?? [])];
-    // Access is checked first, so that a subscriber without access cannot take the only notification of its group.
+    // Filter by access before choosing subscribers. Only one subscriber in each group is notified, and it must be one
+    // that may see the queue.
     const allowed = subscribers.filter((one) => this.mayKnow(one, queue));
     for (const one of this.chosen(queue, allowed)) {
       if (this.stopped) return;
@@ -110,8 +117,8 @@ export class ReadyNotifier {
   }
 
   /**
-   * Notifies a subscriber of the first queue that still has jobs, and delays the others again. It does nothing if the
-   * subscription has ended.
+   * Sends a subscriber's delayed notifications. The subscriber is notified about the first queue that still has jobs,
+   * and the other queues wait for another minimum interval. Does nothing if the subscription no longer exists.
    */
   private async notifyDelayed(id: string, queues: Set<string>, turn: Turn): Promise<void> {
     const one = this.byId.get(id);
@@ -137,8 +144,8 @@ export class ReadyNotifier {
   }
 
   /**
-   * Reloads the subscriptions. If it is too soon for that, it waits, because with the old list a new subscriber would
-   * never learn of these jobs.
+   * Reloads the subscriptions from the engine. If the previous reload was too recent, it waits instead of skipping the
+   * reload, because a new subscriber would otherwise miss the pending notifications.
    */
   private async read(turn: Turn): Promise<void> {
     const { clock } = this.deps;
@@ -153,8 +160,8 @@ export class ReadyNotifier {
     this.byId.clear();
     for (const { name, text, namespace } of engine.allDocuments(subscriptionPrefix)) {
       const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
-      // The fields are copied one by one, so that all subscribers have the same shape in V8. They are read for every
-      // queue.
+      // The fields are copied one by one so that all subscriber objects have the same hidden class in V8. This keeps
+      // them fast to read, which happens for every queue.
       const { api, url, queues, commands, mode, groupId, minIntervalSeconds, secret, keyHash } = subscriptionIn({
         text,
       });
@@ -170,7 +177,10 @@ export class ReadyNotifier {
     this.readAgainMs = clock.monotonicMs() + (clock.monotonicMs() - startMs) * reloadPauseFactor;
   }
 
-  /** Chooses every subscriber with the mode `fanout`, one of each group, and one of those with the mode `hash`. */
+  /**
+   * Chooses whom to notify about a queue: every subscriber in `fanout` mode, one subscriber from each group in `group`
+   * mode, and one of the subscribers in `hash` mode.
+   */
   private chosen(queue: string, subscribers: readonly Subscriber[]): Subscriber[] {
     const chosen: Subscriber[] = [];
     const groups = new Map<string, Subscriber[]>();
@@ -188,7 +198,10 @@ export class ReadyNotifier {
     return chosen;
   }
 
-  /** Returns the first subscriber from `start` on that may be notified now, or the one at `start` if none may. */
+  /**
+   * Returns the first subscriber whose minimum interval has passed, searching from the index `start` and wrapping
+   * around. If there is none, returns the subscriber at `start`.
+   */
   private firstAvailable(candidates: readonly Subscriber[], start: number): Subscriber {
     for (let i = 0; i < candidates.length; i++) {
       const one = candidates[(start + i) % candidates.length];
@@ -202,7 +215,10 @@ export class ReadyNotifier {
     return (this.notifiedMs.get(id) ?? Number.NEGATIVE_INFINITY) + minIntervalSeconds * 1000 - this.deps.nowMs();
   }
 
-  /** Tells the subscriber now, or after its interval if there are still jobs: a worker that waits for it must not miss them. */
+  /**
+   * Notifies a subscriber that a queue has jobs. If the subscriber's minimum interval has not passed yet, the
+   * notification is delayed instead of dropped, because a worker may be waiting for it.
+   */
   private notify(one: Subscriber, queue: string): void {
     if (!this.mayKnow(one, queue)) return;
     const waitMs = this.waitMs(one);

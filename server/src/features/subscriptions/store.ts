@@ -20,8 +20,8 @@ export interface SubscriptionSpec {
   /** The queues to watch. An empty list means all queues of the namespace. */
   queues: string[];
   /**
-   * In a codeQ subscription, each queue's command as the worker spells it. The worker's token allows no other spelling
-   * in a claim.
+   * For a codeQ subscription, the command (codeQ's term for a task type) for each item of `queues`, spelled exactly as
+   * the worker sent it. The worker's token only lets it claim tasks with that spelling.
    */
   commands?: string[];
   mode: "fanout" | "group" | "hash";
@@ -123,9 +123,9 @@ export function tenantPrefix(queue: string): string {
 }
 
 /**
- * Returns when a subscription expires, which is normally no later than the caller's credential. A credential never
- * shortens it below the default lifetime, because codeQ workers renew at fixed intervals and replace their tokens only
- * when these expire.
+ * Returns a subscription's expiry time in Unix milliseconds. A subscription normally expires no later than the caller's
+ * credential. However, a short-lived credential never reduces the lifetime below `ttlSecondsDefault`, because codeQ
+ * workers renew subscriptions at fixed intervals and get a new token only after the old token has expired.
  */
 function expiryOf(nowMs: number, ttlSeconds: number, who: Principal | undefined): number {
   const after = (seconds: number): number => Math.ceil(nowMs / 1000 + seconds) * 1000;

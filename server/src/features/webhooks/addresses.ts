@@ -52,8 +52,9 @@ export function isPublicAddress(address: string): boolean {
 }
 
 /**
- * Returns the check for URLs in requests, or undefined if every host is allowed. It blocks hosts that are visibly private.
- * Other names are checked when a delivery resolves them.
+ * Returns a function that validates the host of a URL in an API request, or undefined if every host is allowed. The
+ * function rejects `localhost` and private IP addresses. Other host names are checked later, when a delivery resolves
+ * them.
  */
 export function hostCheck({ webhookAllowPrivate }: { webhookAllowPrivate: boolean }) {
   return webhookAllowPrivate ? undefined : checkHost;
@@ -65,7 +66,7 @@ function checkHost(host: string): string | undefined {
   return isPrivate ? privateHostText(host) : undefined;
 }
 
-/** Says why nothing is sent to a host, and how to allow it. */
+/** Returns the error message for a host that is blocked because it is private, including how to allow it. */
 export function privateHostText(host: string): string {
   return `${host} is a loopback or private network address; to allow it, start the server with --webhook-allow-private`;
 }

@@ -28,7 +28,10 @@ export interface PostResult {
 
 /** At most this many bytes of a response are read. Their content is ignored. */
 const responseBytesMax = 64 * 1024;
-/** The maximum number of informational (1xx) responses to a request, which no other limit counts. */
+/**
+ * The maximum number of informational (1xx) responses to one request. They need their own limit, because
+ * `responseBytesMax` does not cover them.
+ */
 const interimMax = 10;
 
 /** Reports that a request was blocked because its address is not public. */
@@ -53,8 +56,8 @@ export class WebhookClient {
       options.lookup ?? tenantsLookup(options.allowPrivate, options.timeoutMs),
       this.allowed,
     );
-    // Connections are not reused: if the other side closes one at the same moment, it is unclear whether the attempt
-    // was received.
+    // Connections are not reused. If the endpoint closed an idle connection just as a request was sent on it, we could
+    // not tell whether the request had arrived.
     const settings = { keepAlive: false, lookup };
     this.plain = new http.Agent(settings);
     this.secure = new https.Agent(settings);

@@ -15,7 +15,7 @@ export interface Message {
   url: string;
   headers: Record<string, string>;
   body: Buffer;
-  /** After this many failures, the delivery is a dead letter. */
+  /** After this many failed attempts, the delivery is marked as dead and is not retried. */
   attemptsMax: number;
   /** Returns the delay before the next attempt, after `attempts` failures. */
   retryMs(attempts: number): number;
@@ -31,11 +31,14 @@ export interface DelivererOptions {
   propose: (body: Uint8Array) => void;
   post: (url: string, headers: Record<string, string>, body: Buffer) => Promise<PostResult>;
   /**
-   * Returns the message for a callback that has its own format, or undefined if it is sent like an event. If it returns
-   * a number, the callback must wait for that many milliseconds.
+   * Builds the message for a job callback that needs a special format. Returns undefined if the callback uses the
+   * normal webhook format, or a number of milliseconds if the delivery must be postponed.
    */
   callback?: (event: WebhookDeliveryRecord) => Promise<Message | number | undefined>;
-  /** Gives a namespace its callback secret unless it has one, and returns it. It is empty if it cannot be stored now. */
+  /**
+   * Returns the secret that signs a namespace's job callbacks, and creates it if necessary. Returns an empty string if
+   * a new secret cannot be stored right now.
+   */
   ensureCallbackSecret: (namespace: string) => Promise<string>;
   /** The maximum number of concurrent deliveries. */
   inFlightMax: number;
@@ -52,18 +55,21 @@ export interface DelivererOptions {
  */
 const perReceiverMax = 8;
 /**
- * At most this many deliveries start in one turn of the event loop, which takes about 5 ms. Without a limit, deliveries
- * that fail at once could keep the server from serving requests.
+ * At most this many deliveries start in one turn of the event loop, and starting them takes about 5 ms. Without a
+ * limit, deliveries that fail immediately could keep the server from serving requests.
  */
 const startsMax = 16;
-/** Outcomes are logged in batches, after this time or as soon as there are `settleMax` of them. */
+/**
+ * Delivery outcomes are written to the Raft log in batches. A batch is written after this many milliseconds, or as soon
+ * as it has `settleMax` outcomes.
+ */
 const settleMs = 20;
 const settleMax = 256;
 const backoffMsMax = 300_000;
 
 /**
- * The pending deliveries to one endpoint. A webhook is normally one receiver. A namespace's job callbacks all belong to
- * one webhook, so each of their hosts is a separate receiver.
+ * The pending deliveries to one endpoint. Each webhook normally has one `Receiver`. Job callbacks are the exception:
+ * all callbacks of a namespace are stored under one webhook, which has a `Receiver` for each destination host.
  */
 interface Receiver {
   key: string;
@@ -73,7 +79,9 @@ interface Receiver {
   namespace: string;
   /** The pending events of each job, by the job's sequence number. Events without a job have the key 0. */
   lines: Map<number, Line>;
-  /** The lines that have events and are not busy. */
+  /**
+   * The entries of `lines` whose first event can be sent now, because it is neither in flight nor waiting for a retry.
+   */
   ready: Line[];
   inFlight: number;
 }
@@ -95,17 +103,17 @@ export interface DelivererCounters {
 }
 
 /**
- * Schedules the pending deliveries and logs their outcomes. It stores nothing itself, so after a restart or a change of
- * leader, every delivery without an outcome is repeated with the same event ID. A job's events are delivered in order.
- * A failing event delays only that job's later events, and a failing endpoint only its own deliveries.
+ * Schedules pending webhook deliveries and writes their outcomes to the Raft log. After a restart or a change of
+ * leader, every delivery without a logged outcome is sent again with the same event ID. Each job's events are delivered
+ * in order, so a failing event delays that job's later events. A failing endpoint does not delay other endpoints.
  */
 export class WebhookDeliverer {
   readonly counters: DelivererCounters = { attempts: 0, delivered: 0, failed: 0, dead: 0 };
   private readonly hooks = new Map<number, WebhookRecord>();
   private readonly receivers = new Map<string, Receiver>();
   /**
-   * The receivers that may have a delivery to start, by namespace. This avoids scanning the many that only wait for a
-   * retry.
+   * The receivers that may have a delivery ready to start, by namespace. Tracking them avoids scanning all the
+   * receivers that are only waiting for a retry.
    */
   private readonly due = new Map<string, Set<Receiver>>();
   private version = -1;
@@ -160,8 +168,8 @@ export class WebhookDeliverer {
   }
 
   /**
-   * Drops everything that is scheduled, because this node has stopped or is not the leader. As leader, it reads it all
-   * again.
+   * Discards all scheduled deliveries, because this node has stopped or is not the leader. If the node becomes the
+   * leader again, it reloads the pending deliveries from the engine.
    */
   private forgetAll(): void {
     for (const receiver of this.receivers.values()) this.forget(receiver);
@@ -210,7 +218,7 @@ export class WebhookDeliverer {
     for (const line of receiver.lines.values()) line.cancelRetry?.();
     receiver.lines.clear();
     receiver.ready = [];
-    // A delivery that began before this node lost the lead can end after it leads again.
+    // The key may belong to a newer receiver by now, if this node lost and regained leadership during a delivery.
     if (this.receivers.get(receiver.key) === receiver) this.receivers.delete(receiver.key);
   }
 
@@ -236,7 +244,8 @@ export class WebhookDeliverer {
   }
 
   /**
-   * Reports whether a receiver can start a delivery. It may have been dropped while one of its deliveries was running.
+   * Reports whether a receiver can start another delivery. It cannot if it was removed from `receivers`, which can
+   * happen while one of its deliveries is running.
    */
   private mayStart(receiver: Receiver): boolean {
     const { key, inFlight, ready } = receiver;
@@ -343,7 +352,10 @@ export class WebhookDeliverer {
     };
   }
 
-  /** Removes a line's first event, which needs no further attempt, and makes the next one ready. */
+  /**
+   * Removes a job's first pending event, which needs no further attempt, and marks the job's next event as ready to
+   * send.
+   */
   private next(receiver: Receiver, line: Line): void {
     line.events.shift();
     line.busy = false;

@@ -12,8 +12,9 @@ export type Lookup = (
 ) => void;
 
 /**
- * Returns a lookup that sends public names directly to DNS, and passes the others to the system one at a time. With
- * `allowPrivate`, all names go to the system, because they may be in `/etc/hosts` or need a search domain.
+ * Returns a DNS lookup function for webhook hosts. Names with a dot are resolved by querying DNS directly. Other names
+ * go to the operating system's resolver, one at a time. With `allowPrivate`, all names go to that resolver, because
+ * they may be in `/etc/hosts` or need a search domain.
  */
 export function tenantsLookup(allowPrivate: boolean, timeoutMs: number, system: Lookup = getaddrinfo): Lookup {
   let last: Promise<unknown> = Promise.resolve();
@@ -37,8 +38,8 @@ export function tenantsLookup(allowPrivate: boolean, timeoutMs: number, system: 
 }
 
 /**
- * Queries DNS for IPv4 and IPv6 addresses. It waits for only half of the attempt's time, so that there is time left to
- * connect if one query gets no response.
+ * Queries DNS for IPv4 and IPv6 addresses. It waits for only half of `timeoutMs`, so that the delivery still has time
+ * to connect if one of the two queries gets no response.
  */
 async function fromDns(name: string, timeoutMs: number): Promise<LookupAddress[]> {
   const resolver = new Resolver({ timeout: 2000 });

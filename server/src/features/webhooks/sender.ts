@@ -9,7 +9,10 @@ import type { PostOptions, PostResult } from "./client.js";
 const threadUrl = new URL("../../../dist/features/webhooks/sender-thread.js", import.meta.url);
 
 export type SenderOptions = Pick<PostOptions, "allowPrivate" | "timeoutMs">;
-/** Starts an attempt. An ID without a request says that the time of that attempt is over. */
+/**
+ * A message to the sender thread. With `request`, it starts a delivery attempt. Without `request`, it aborts the
+ * attempt with that ID, which has timed out.
+ */
 export type ToThread = [id: number, request?: { url: string; headers: Record<string, string>; body: Uint8Array }];
 export type FromThread = [id: number, result: PostResult];
 
@@ -36,7 +39,8 @@ export class WebhookSender {
     } catch (cause) {
       return failed(cause as Error);
     }
-    // Only the thread ends an attempt, so callers cannot start more of them than it has finished.
+    // On a timeout, ask the thread to abort the attempt and keep waiting for its result. If the promise were resolved
+    // here, callers could start new attempts while the thread is still busy with old ones.
     const cancelTimer = this.clock.after(this.options.timeoutMs, () =>
       this.thread?.postMessage([id] satisfies ToThread),
     );

@@ -39,7 +39,7 @@ export function plainQueue({ namespace }: Pick<WebhookRecord, "namespace">, queu
   return namespace !== "" && queue.startsWith(prefix) ? queue.slice(prefix.length) : queue;
 }
 
-/** Returns the headers of a delivery in Corvo's format, apart from its `signatureHeaders`. */
+/** Returns the headers of a delivery in Corvo's format, except for those that `signatureHeaders` adds. */
 export function headersOf(hook: WebhookRecord, event: WebhookDeliveryRecord): Record<string, string> {
   return {
     "Content-Type": "application/json",

@@ -1,14 +1,17 @@
-// Tells workers at once when the server takes a job away from them, so that they need not wait for their next heartbeat.
+// Tells a worker immediately when the server takes a job away from it, so that it need not wait for its next heartbeat.
 //
-// Each worker has a lease revision, which changes whenever the worker loses a lease. A worker sends the revision that it
-// knows, and gets a response as soon as the current one differs. It then sends a heartbeat, which says which jobs to stop.
-// Revisions live only in this node's memory: a forgotten one costs an extra heartbeat, or leaves the news to the next one.
+// Each worker has a lease revision, a number that changes whenever the worker loses a lease. The worker long-polls with
+// the revision that it knows, and gets a response as soon as the current revision differs. The worker then sends a
+// heartbeat, whose response says which jobs to stop.
+//
+// Revisions are kept only in this node's memory. If a revision is lost, the worker either sends one extra heartbeat or
+// learns about the lost lease from its next regular heartbeat.
 
 import type { Engine } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
 import { defaultNamespace } from "../../auth/principal.js";
 
-/** The revisions of this many workers are remembered, starting with the worker that lost a lease most recently. */
+/** The maximum number of workers whose lease revisions are kept. Above this limit, the oldest revision is dropped. */
 const revisionsMax = 10_000;
 
 const keyOf = (namespace: string, id: string): string => `${namespace || defaultNamespace} ${id}`;
@@ -55,7 +58,7 @@ export class LeaseWatches {
     }
   }
 
-  /** Responds to all watches and lets no more wait, because the node is shutting down. */
+  /** Responds to all waiting requests because the node is shutting down. Later requests get an immediate response. */
   close(): void {
     this.isClosed = true;
     for (const watches of this.waiting.values()) for (const finish of watches) finish();

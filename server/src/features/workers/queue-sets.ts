@@ -1,5 +1,6 @@
-// Remembers the queue sets of workers, so that a worker with a thousand queues sends their names only once. The sets are
-// only in this node's memory. If one is missing, the response says so and the worker sends it again.
+// Caches queue sets. A queue set lists the queue names and patterns that a worker fetches from, so that a worker with a
+// thousand queues sends the list only once. Sets are kept only in this node's memory. If a set is missing, the response
+// says so and the worker sends the set again.
 
 import { hash } from "node:crypto";
 import type { QueueSelection, QueueSetSpec } from "@corvo/engine";
@@ -11,10 +12,16 @@ import { toRpcError } from "../../util/messages.js";
 type Caller = Parameters<Replica["engine"]["reads"]>[0];
 
 export interface KnownQueueSet {
-  /** The hash of the set's content. It is empty for a set that this node does not know, which selects no queues. */
+  /**
+   * The hash of the queue set's content. If this node does not know the requested set, the ID is empty and `selection`
+   * contains no queues.
+   */
   readonly id: string;
   readonly selection: QueueSelection;
-  /** The first queue that the set names, if any. It decides which namespace an admin's worker belongs to. */
+  /**
+   * A list with only the first queue name in the set, or an empty list. For a worker with admin credentials, this queue
+   * determines the worker's namespace.
+   */
   readonly firstQueue: readonly string[];
 }
 
@@ -26,7 +33,10 @@ interface Entry extends KnownQueueSet {
 
 /** The memory limit for all queue sets together. One namespace can use half of it. */
 const allBytesMax = 256 * 1024 * 1024;
-/** Each set is charged at least this much, which also bounds the number of sets that a new job is compared with. */
+/**
+ * Each queue set counts as at least this many bytes against the memory limit. This also limits the number of sets that
+ * a new job must be matched against.
+ */
 const setBytes = 64 * 1024;
 const queueBytes = 128;
 
@@ -76,7 +86,10 @@ export class QueueSets {
     return selection;
   }
 
-  /** Marks a set as used, and makes room for its current size by removing sets that no fetch is waiting for. */
+  /**
+   * Stores a queue set as the most recently used entry. If memory is short, it evicts sets that have no waiting fetch.
+   * Returns false if the set still does not fit.
+   */
   private keep(key: string, entry: Entry): boolean {
     this.remove(key, entry);
     const bytes = setBytes + entry.textBytes + queueBytes * entry.selection.size;
@@ -98,7 +111,10 @@ export class QueueSets {
   }
 }
 
-/** A selection applies its caller's access, so only callers with the same access can share it. */
+/**
+ * Returns the cache key of a queue set. The key includes the caller's access rights, because they determine which
+ * queues the set selects.
+ */
 function keyOf({ flags, namespace, queueScope }: Caller, id: string): string {
   return JSON.stringify([flags, namespace, queueScope, id]);
 }

@@ -1,5 +1,5 @@
-// Enforces an operator's command to a worker to be quiet or to stop. These commands, which the code calls orders, are
-// in the log, so they survive restarts and apply on every node.
+// Enforces an operator's command that tells a worker to be quiet (take no new jobs) or to stop. The code calls these
+// commands orders. They are stored in the Raft log, so they survive restarts and apply on every node.
 
 import type { WorkerOrder } from "@corvo/engine";
 import type { Command, Replica } from "@corvo/replica";
@@ -9,16 +9,19 @@ import { type FetchingWorker, namespaceOf, type WorkerRegistry } from "./worker-
 interface WaitingFetch {
   namespace: string;
   id: string;
-  /** Responds to its fetch without a job. */
+  /** Ends the wait, and responds to the fetch without a job. */
   end(): void;
 }
 
-/** No queue can have this name, so a fetch that waits for it gets no job, but is still woken when the node stops. */
+/**
+ * A placeholder queue list for workers that must not get jobs. No queue has an empty name, so a fetch that waits on
+ * this list gets no job, but is still woken when the node stops.
+ */
 const noQueues: readonly string[] = [""];
 
 /**
- * Keeps jobs from workers that were told to be quiet or to stop, and ends a worker's waiting fetches when its order
- * changes.
+ * Withholds jobs from workers that an operator has told to be quiet or to stop. When a worker gets a new command, this
+ * class also ends the worker's waiting fetches.
  */
 export class WorkerCommands {
   private readonly waiting = new Set<WaitingFetch>();
@@ -29,16 +32,17 @@ export class WorkerCommands {
   ) {}
 
   /**
-   * Returns a worker's current order, or an empty string. If the caller's `namespace` is empty, the worker belongs to
-   * the namespace of its first queue.
+   * Returns the operator's current command to a worker (quiet or stop), or an empty string. If `namespace` is empty,
+   * the worker belongs to the namespace of its first queue.
    */
   of(namespace: string, queues: readonly string[], id: string): WorkerOrder {
     return id === "" ? "" : this.replica.engine.workerOrder(namespace || namespaceOf(queues), id);
   }
 
   /**
-   * Returns the queues that a fetch may wait for, and the command to log. A retried fetch whose response was lost gets
-   * its original response, even if the worker has been told to stop since then.
+   * Returns the queues that a fetch may wait on, and the command to write to the Raft log. A worker that was told to be
+   * quiet or to stop gets `noQueues`. The exception is a retry of a fetch that already ran, which still gets its
+   * original response.
    */
   allowed(command: Command, queues: readonly string[], id: string): { command: Command; queues: readonly string[] } {
     if (this.of(command.namespace ?? "", queues, id) === "") return { command, queues };
@@ -51,8 +55,9 @@ export class WorkerCommands {
   }
 
   /**
-   * Reports whether the worker's order has changed since `allowed` returned the queues `given`. `changed` misses a
-   * fetch that is in the log at that moment, because it is not registered as waiting.
+   * Reports whether the worker has been told to stop fetching, or to resume, since `allowed` returned the queues
+   * `given`. This check is needed because `changed` only ends waiting fetches, and misses a fetch whose command is
+   * being written to the Raft log at that moment.
    */
   isOutdated(command: Command, queues: readonly string[], id: string, given: readonly string[]): boolean {
     return (this.of(command.namespace ?? "", queues, id) !== "") !== (given === noQueues);
@@ -70,7 +75,10 @@ export class WorkerCommands {
     };
   }
 
-  /** Ends a worker's waiting fetches because its order has changed. Its next fetches follow the new order. */
+  /**
+   * Ends a worker's waiting fetches because an operator's command to the worker has changed. The worker's next fetches
+   * then follow the new command.
+   */
   changed(namespace: string, id: string): void {
     for (const one of [...this.waiting]) if (one.id === id && one.namespace === namespace) one.end();
   }

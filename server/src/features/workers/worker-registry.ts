@@ -1,6 +1,6 @@
-// Remembers what workers report about themselves, and which of them are waiting for jobs. The list of workers and the
-// explanations of waiting jobs use this. It never decides what happens to a job, so it is kept in memory and not in the log.
-// Throughout this file, an empty namespace means `default`.
+// Remembers what workers report about themselves, and which workers are waiting for jobs. This information is used to
+// list workers and to explain why a job is waiting. It never affects what happens to a job, so it is kept in memory and
+// not in the Raft log. Throughout this file, an empty namespace means `default`.
 
 import { create } from "@bufbuild/protobuf";
 import type { QueueSelection, SlotsOf } from "@corvo/engine";
@@ -12,14 +12,20 @@ import { defaultNamespace } from "../../auth/principal.js";
 /** What is known about a worker, apart from its jobs. Times are Unix milliseconds on this node's clock. */
 export interface ReportedWorker {
   namespace: string;
-  /** What its last heartbeat reported. If it has sent none, this has only the ID, host and queues of its first fetch. */
+  /**
+   * What the worker reported in its last heartbeat. Until the first heartbeat, this has only the ID, host and queues
+   * from the worker's first fetch.
+   */
   facts: WorkerFacts;
   startedMs: number;
-  /** The time of its last request. */
+  /** The time of the worker's last request. */
   lastSeenMs: number;
-  /** The number of its fetches that are waiting for a job. */
+  /** The number of the worker's fetches that are waiting for a job. */
   waiting: number;
-  /** Its queue sets, the last used first. The references are weak, because `QueueSets` limits the memory of all sets. */
+  /**
+   * The queue sets that the worker has fetched from, most recently used first. The references are weak, so that
+   * `QueueSets` can free a set when memory is short.
+   */
   sets?: { selection: WeakRef<QueueSelection>; usedMs: number }[];
 }
 
@@ -34,9 +40,12 @@ export interface FetchingWorker {
 const forgetAfterMs = 3_600_000;
 /** A worker can fetch from several queue sets, for example one for its threads and one for its process pool. */
 const setsMax = 4;
-/** How often silent workers are removed. */
+/** How often the registry removes the workers that have sent no request for `forgetAfterMs`. */
 const cleanMs = 60_000;
-/** The most workers that one namespace can have here. They take up to about 50 MB, and all namespaces together twice that. */
+/**
+ * The maximum number of workers that the registry tracks per namespace, which takes up to about 50 MB. The limit for
+ * all namespaces together is twice as high.
+ */
 export const reportedWorkersMax = 10_000;
 
 /**
@@ -63,7 +72,8 @@ export class WorkerRegistry {
    */
   waits(namespace: string, fetching: FetchingWorker): () => void {
     const worker = this.observeFetch(namespace, fetching);
-    // A worker with this name may have used a queue set before it was restarted with other handlers.
+    // Drop the queue sets that have not been used recently. The worker may have been restarted under the same ID with
+    // different handlers.
     worker.sets &&= worker.sets.filter(({ usedMs }) => usedMs > worker.lastSeenMs - forgetAfterMs);
     worker.waiting++;
     return () => {
@@ -72,7 +82,10 @@ export class WorkerRegistry {
     };
   }
 
-  /** Records a fetch from a queue set. The log has only the few queues that were chosen for it. */
+  /**
+   * Records that a worker has fetched from a queue set. The Raft log does not record the whole set, because a fetch
+   * command names only the few queues that the leader chose from it.
+   */
   selects(namespace: string, fetching: FetchingWorker, selection: QueueSelection): void {
     if (fetching.workerId === "") return;
     const worker = this.observeFetch(namespace, fetching);
@@ -166,7 +179,7 @@ export function workerKey(namespace: string, id: string, hostname: string): stri
   return JSON.stringify([namespace, id, hostname]);
 }
 
-/** Returns the namespace of a fetch from these queues, which is that of the first queue. */
+/** Returns the namespace of the first queue in the list. A fetch from these queues belongs to that namespace. */
 export function namespaceOf(queues: readonly string[]): string {
   return namespaceIn(queues[0] ?? "");
 }

@@ -1,18 +1,21 @@
-// Conditions of the cluster, as this node sees them. Every shard has its own Raft group, but a fault nearly always hits all of
-// them, so a condition is about a node or the whole cluster, and lists the shards only if it affects some of them.
+// Detects cluster problems for the server's log, as this node sees them. Every shard has its own Raft group, but a
+// fault nearly always affects all shards. Each problem is therefore reported once for a node or for the cluster, and
+// lists shards only if some shards are unaffected.
 import type { GroupFacts, NodeInGroup } from "../../cluster/group-facts.js";
 import type { SettingDifference } from "../../cluster/settings.js";
 import type { Log } from "../../util/log.js";
 import type { Condition } from "./condition-log.js";
 
-/** Returns the current facts of each shard's Raft group. */
+/** Returns the current status of each shard's Raft group, such as its leader and which nodes are reachable. */
 type Groups = () => readonly GroupFacts[];
 
 /** Outages shorter than this are not logged, because an ordinary election or reconnection can take that long. */
 const briefOutageMs = 3000;
-/** How long the other nodes may take to start when a cluster starts or a node joins. */
+/**
+ * When a cluster starts or a node joins, other nodes have this long to start before they are reported as unreachable.
+ */
 const startMs = 30_000;
-/** How long a node that was stopped cleanly may take to come back. */
+/** A node that was shut down cleanly has this long to restart before it is reported as unreachable. */
 const restartMs = 60_000;
 const catchUpMs = 15_000;
 /** A clock that differs by more than this is reported. Synchronized clocks differ by much less. */
@@ -93,7 +96,8 @@ export function* nodes(read: Groups, self: string): Generator<Condition> {
         },
       };
 
-    // A damaged node logs its own repair, because it restarts in the middle of it.
+    // This node's own repair is skipped here. A damaged node restarts during its repair, so it logs the repair
+    // separately.
     const rejoining = node === self ? [] : where(({ rejoining }) => rejoining);
     if (rejoining.length > 0)
       yield {
@@ -141,7 +145,10 @@ export function* wrongClock(offsetMs: number): Generator<Condition> {
     };
 }
 
-/** Returns a function that logs the changes of the leader since its previous call, in one line for shards that moved together. */
+/**
+ * Returns a function that logs any leader changes since its previous call. Shards that have the same old and new leader
+ * are reported in one line.
+ */
 export function watchLeaders(read: Groups, log: Log): () => void {
   const known = read().map(({ leader }) => leader);
   return () => {

@@ -26,17 +26,21 @@ export interface Condition {
   /** Returns more fields for the line that reports the end. */
   endFacts?: () => Facts;
   /**
-   * How long the condition must hold without a break before it is logged. The longest value so far applies, and the
-   * default is 0.
+   * How long the condition must hold continuously before it is logged. If this value changes while the condition holds,
+   * the largest value applies. The default is 0.
    */
   delayMs?: number;
   /** How long the condition had already lasted when it was noticed. The default is 0. */
   ageMs?: number;
   /**
-   * How long the condition must stay away before it counts as over, which suits a series of events. The default is 0.
+   * How long the condition must be absent before it counts as over. Use this for problems that show up as repeated
+   * events, such as rejected requests. The default is 0.
    */
   quietMs?: number;
-  /** Why this node cannot tell any more whether the condition holds. Returns undefined while it can. */
+  /**
+   * Returns the reason why this node can no longer check the condition, such as not being the leader any more. Returns
+   * undefined while the node can check it.
+   */
   whyUnknown?: () => string | undefined;
 }
 
@@ -50,15 +54,21 @@ interface Tracked {
   isFlapping: boolean;
 }
 
-/** A condition that returns within this time is flapping. It is then over only when it has stayed away for this long. */
+/**
+ * A condition that comes back within this time after it ended is flapping. A flapping condition counts as over only
+ * after it has been absent for this long.
+ */
 const flappingMs = 60_000;
-/** The number of conditions of one kind that are tracked at the same time. */
+/** The maximum number of subjects, such as queues, for which the same kind of condition is tracked at once. */
 const subjectsMax = 20;
 
 /** Tracks which conditions hold, and logs the start and the end of each one. */
 export class ConditionLog {
   private readonly tracked = new Map<string, Tracked>();
-  /** When each condition was logged as over, for those that would count as flapping if they returned now. */
+  /**
+   * The time at which each recently ended condition was logged as over. It is used to detect flapping, and is dropped
+   * after `flappingMs`.
+   */
   private readonly endedMs = new Map<string, number>();
 
   constructor(private readonly log: Log) {}
@@ -71,7 +81,10 @@ export class ConditionLog {
     for (const [key, condition] of holding) this.holds(key, condition, nowMs);
   }
 
-  /** Returns the conditions by their keys. One condition stands in for those that exceed the limit of their kind. */
+  /**
+   * Returns the conditions by their keys. If more than `subjectsMax` conditions are of the same kind, the extra ones
+   * are replaced by a single "too many problems" condition.
+   */
   private limited(present: readonly Condition[]): Map<string, Condition> {
     const counts = new Map<string, number>();
     const count = ({ starts }: Condition) => counts.set(starts, (counts.get(starts) ?? 0) + 1);

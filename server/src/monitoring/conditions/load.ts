@@ -14,7 +14,10 @@ interface Observed {
 const lateMs = 5000;
 const quietMs = 10_000;
 
-/** Returns a function that finds the conditions. Rejections and dropped updates count since its previous call. */
+/**
+ * Returns a function that reports overload and overdue work. Each call checks for requests that were rejected, and
+ * search index updates that were dropped, since the previous call.
+ */
 export function watchLoad(shards: readonly Observed[]): () => Generator<Condition> {
   const totals = () => ({
     rejected: sumOver(shards, ({ replica }) => replica.counters.overloaded),
@@ -66,6 +69,7 @@ function* stalled(overdueMs: number, starts: string, ends: string): Generator<Co
   if (overdueMs <= lateMs) return;
   const error = `overdue for ${Math.round(overdueMs / 1000)} s because nothing can be written to the log; check the disk`;
   const facts = { error, runbook: "docs/operations/troubleshooting.md#the-scheduler-is-stalled" };
-  // After the process was suspended, everything is late at one check and handled before the next.
+  // `delayMs: 1` requires two checks in a row. After the process was suspended, all work looks overdue at the first
+  // check, but is done before the second.
   yield { starts, ends, level: "error", facts, ageMs: overdueMs, delayMs: 1 };
 }

@@ -39,7 +39,10 @@ export function* diskSpace({ shards, options, reports, diskUsage }: Observed): G
     };
 }
 
-/** Returns a function that finds a sync of the log which hangs now, or which has blocked the process since the previous call. */
+/**
+ * Returns a function that detects an unresponsive disk. It reports a problem if a sync of the Raft log has been running
+ * for `hangingMs`, or if the syncs since the previous call took that long in total.
+ */
 export function watchSyncs({ shards, options, clock }: Observed): () => Generator<Condition> {
   const counters = shards.map(({ stores }) => stores.log.counters);
   let sumsMs = counters.map(({ syncMsSum }) => syncMsSum);
@@ -95,7 +98,8 @@ export function* memory({ shards, options, namespaces }: Observed): Generator<Co
     const refusal = shards[shard].replica.rejectsNewWork(namespace);
     return refusal?.reason === "MEMORY_FULL" ? refusal.message : "";
   };
-  // A full disk takes precedence as the reason for rejecting jobs, and so hides whether memory is full.
+  // When the disk is full, jobs are rejected for that reason first, so this check cannot tell whether memory is also
+  // full.
   const whyUnknown = () => (shards.some(({ isDiskFull }) => isDiskFull) ? "the disk is full" : undefined);
   const causes = shards.map(({ number }) => whyFull(number)).join("");
   if (causes !== "")
@@ -104,7 +108,8 @@ export function* memory({ shards, options, namespaces }: Observed): Generator<Co
       ends: "memory is available again; accepting new jobs",
       ...{ level: "warn", facts: facts(causes), whyUnknown },
     };
-  // A namespace may hold as much as is free, so none reaches its share before half of the memory is used.
+  // A namespace reaches its limit when it uses as much memory as is still free. That cannot happen before half of the
+  // total memory is in use.
   if (2 * usedBytes <= options.memoryBytesMax) return;
   const names = namespaces.byShard();
   if (names.flat().length < 2) return;

@@ -1,5 +1,5 @@
-// Conditions of queues whose workers are missing or stop responding. Only the leader of a shard reports them, because only it
-// sees the fetches that wait, and one line in the whole cluster is enough.
+// Detects queues whose workers are missing or have stopped responding. Only the shard leader reports these problems,
+// because only the leader sees waiting fetches, and one log line for the whole cluster is enough.
 
 import { formatJobId } from "@corvo/protocol";
 import type { EventHub } from "../../features/events/event-hub.js";
@@ -16,11 +16,14 @@ export interface QueueWatchDeps extends Pick<RpcDeps, "replica" | "clock" | "log
 
 /** A server can have 100,000 queues, so each check continues where the previous one stopped. */
 const queuesPerCheck = 500;
-/** After a start or a change of the leader, workers need a moment to reconnect. */
+/**
+ * A queue must lack workers for this long before it is reported, because workers need time to reconnect after a restart
+ * or a change of leader.
+ */
 const reconnectMs = 15_000;
 /**
- * A queue's leases count as no longer expiring after this time. A job that crashes its worker usually runs again
- * sooner.
+ * The warning about a queue's expired leases ends once no lease has expired for this long. A job that crashes its
+ * worker is usually retried sooner, so repeated crashes count as one problem.
  */
 const crashQuietMs = 5 * 60_000;
 const deathsPerMinuteMax = 10;
@@ -67,7 +70,9 @@ export function watchQueues(deps: QueueWatchDeps): () => Condition[] {
   };
 }
 
-/** Finds expired leases in the events of all shards, and logs the jobs that die of them. */
+/**
+ * Watches the events of all shards for expired leases, and logs each job that becomes dead because its lease expired.
+ */
 export class ExpiredLeases {
   private readonly byQueue = new Map<string, Condition>();
   private deaths = { sinceMs: Number.NEGATIVE_INFINITY, count: 0 };

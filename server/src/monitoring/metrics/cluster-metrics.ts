@@ -39,7 +39,8 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
     "Number of nodes that this node has heard from in the last 2 seconds, including itself.",
     () => rows().filter(({ reachable }) => reachable).length,
   );
-  // This gauge is always 0 here. A node whose state has diverged serves no other metric, and reports it as 1.
+  // This gauge is always 0 here. If a node's state diverges from the cluster's, the node stops serving the normal
+  // metrics and reports only this gauge, with the value 1.
   gauge(divergedGauge.name, divergedGauge.help, () => 0);
   gauge(damagedGauge.name, damagedGauge.help, () =>
     Number(rows().some(({ self, role }) => self && role === "Rejoining")),

@@ -3,7 +3,9 @@
 
 import type { Metric, Registry } from "prom-client";
 
-/** Counts observations in the buckets of a typed array, which takes a few comparisons and additions each. */
+/**
+ * A histogram whose buckets are stored in a typed array. Recording a value takes only a few comparisons and additions.
+ */
 export class Distribution {
   private readonly counts: Float64Array;
   private sum = 0;

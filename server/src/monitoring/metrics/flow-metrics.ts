@@ -1,5 +1,6 @@
-// The metrics of limits, and of the tables that flow control uses. Keys and groups are never labels, because there can be
-// millions of them. Only a shard's leader reports the shard's limits, so that a sum over the nodes counts everything once.
+// Registers the metrics for concurrency and rate limits, and for the in-memory tables of flow control. Limit keys and
+// job groups are never used as labels, because there can be millions of them. Only the shard leader reports a shard's
+// limits, so that summing over all nodes counts each limit once.
 
 import type { LimitMetrics, Reads } from "@corvo/engine";
 import { Counter, Gauge, type Registry } from "prom-client";
@@ -12,14 +13,20 @@ interface MeasuredReplica {
 }
 
 const limitLabelsMax = 500;
-/** The label of all further limits together. No limit can have this name, because names start with a letter or digit. */
+/**
+ * The label under which all limits beyond the first `limitLabelsMax` are summed. No real limit can have this name,
+ * because names start with a letter or digit.
+ */
 const otherLimits = "_other";
 
 /** Registers the metrics. Their values are read when they are scraped. */
 export function flowMetrics(registry: Registry, replicas: readonly MeasuredReplica[]): void {
   const registers = [registry];
 
-  /** Returns a function that fills a metric again. `add` must increment, because many limits can share a label. */
+  /**
+   * Returns a `collect` callback that resets a metric and calls `add` for each limit. `add` must increment the metric
+   * instead of setting it, because many limits can share the label `_other`.
+   */
   const byLimit = (add: (metric: Gauge | Counter, limit: string, values: LimitMetrics) => void) =>
     function (this: Gauge | Counter): void {
       this.reset();

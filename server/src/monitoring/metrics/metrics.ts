@@ -45,7 +45,10 @@ function atScrape(series: Gauge | Counter, run: () => void): void {
   (series as unknown as { collect: () => void }).collect = run;
 }
 
-/** Returns a counter that starts at 0 now, which leaves out what was counted while the log was replayed. */
+/**
+ * Wraps a counter so that it starts at 0 now. This excludes everything that was counted while the Raft log was replayed
+ * at startup.
+ */
 function sinceNow(read: () => number): () => number {
   const before = read();
   return () => read() - before;
@@ -497,7 +500,8 @@ export class Metrics {
     });
     atScrape(memory, () => {
       memory.reset();
-      // Every shard knows `default`, and shard 0 knows all namespaces, but a namespace has jobs in only one shard.
+      // Report each namespace only from the shard that stores its jobs. Other shards can list it too: every shard lists
+      // `default`, and shard 0 lists all namespaces.
       const most = shards
         .flatMap(({ replica, number }) =>
           replica.engine.memoryByNamespace().filter(({ namespace }) => namespaces.shardOf(namespace) === number),

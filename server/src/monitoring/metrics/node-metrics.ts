@@ -26,7 +26,10 @@ export class NodeMetrics {
   private readonly gcPauses = new Map<number, Wait>(
     Object.entries(gcKinds).map(([kind, cause]) => [Number(kind), { cause, count: 0, seconds: 0 }]),
   );
-  /** The event loop's total delay up to the last scrape, which resets the histogram in `loop`. */
+  /**
+   * The sample count and total delay of the event loop up to the last scrape. They are kept here because each scrape
+   * resets the histogram in `loop`.
+   */
   private loopBefore = { count: 0, seconds: 0 };
   private readonly gc: PerformanceObserver;
   private readonly loop = monitorEventLoopDelay({ resolution: loopResolutionMs });

@@ -1,8 +1,9 @@
-// The metrics of queues and workers. A server can have 100,000 of each, and each queue with a label has about 60 series.
-// So this file writes the text format itself, which is much faster than prom-client, and lets other work run in between.
+// Produces the metrics of queues and workers. A server can have 100,000 of each, and every queue that is reported by
+// name has about 60 series. This file therefore writes the Prometheus text format itself, which is much faster than
+// prom-client, and regularly yields to the event loop.
 //
-// The numbers of stored jobs are the same on every node. All other series of a queue come from its shard's leader: only
-// the leader counts events and knows the workers, so that a sum over the nodes counts everything once.
+// Every node reports the same counts of stored jobs. A queue's other series come from its shard leader, because only
+// the leader counts events and knows the workers. Summing those series over all nodes counts everything once.
 import {
   type Durations,
   jobSecondsBuckets,
@@ -17,7 +18,7 @@ import { defaultNamespace } from "../../auth/principal.js";
 import { selectionsOf, type WorkerRegistry, workerKey } from "../../features/workers/worker-registry.js";
 import { otherSteps, stepLabelsMax, stepSeries } from "./step-labels.js";
 
-/** What the metrics need of one shard. */
+/** The parts of one shard that the queue metrics read. */
 export interface MeasuredShard {
   replica: {
     serving: boolean;
@@ -28,14 +29,16 @@ export interface MeasuredShard {
 }
 
 /**
- * Whether a job with limits or a group could start is found by simulating its start, which takes some microseconds. So a
- * scrape simulates at most `perQueue` jobs of each queue, and only `afterwards` once it has simulated `perScrape` in all.
- * A capped demand still makes an autoscaler add workers, because the jobs that start are then counted as running.
+ * Limits the work of computing `corvo_queue_demand`. To find out whether a job with limits or a group could start, the
+ * engine simulates starting it, which takes a few microseconds. A scrape simulates at most `perQueue` jobs per queue.
+ * Once it has simulated `perScrape` jobs in total, that limit drops to `afterwards`. An autoscaler still adds workers
+ * when demand is capped, because jobs that start are then counted as running.
  */
 const simulatedMax = { perQueue: 1000, perScrape: 20_000, afterwards: 50 };
 
 const families = {
-  // Only counters may end in `_total`, but dashboards for Corvo v0.3 use this name.
+  // Prometheus reserves the suffix `_total` for counters, but dashboards for Corvo 0.3 use this name. The metric is
+  // therefore declared as untyped.
   corvo_queues_total: ["untyped", "Number of queues."],
   corvo_jobs: ["gauge", "Number of jobs, by state."],
   corvo_workers_registered: ["gauge", "Number of workers that the server knows about."],
@@ -98,10 +101,10 @@ const noJobs = (): JobCounts => Object.fromEntries(summed.map((field) => [field,
 
 /** A worker counts in `corvo_workers_active` for this long after its last heartbeat. */
 const activeMs = 300_000;
-/** A worker without jobs counts for its queues for this long after its last request. */
+/** A worker with no running jobs still counts in `corvo_queue_workers` for this long after its last request. */
 const presentMs = 60_000;
 
-/** The lines of a response, which the text format wants grouped by metric. */
+/** Collects the lines of a `/metrics` response, grouped by metric as the Prometheus text format requires. */
 class Page {
   private readonly lines = new Map(Object.keys(families).map((name) => [name as Family, ""]));
 
@@ -221,8 +224,9 @@ function sumOf(parts: readonly QueueTotals[]): QueueTotals {
 }
 
 /**
- * Counts the workers of a shard, in all and by the full names of their queues. The engine knows those that have fetched
- * jobs. The registry knows those that wait for jobs or send heartbeats, and their slots.
+ * Counts a shard's workers, both in total and per queue. It combines two sources: the engine knows the workers that
+ * have fetched jobs, and the `WorkerRegistry` knows the workers that are waiting or sending heartbeats, and how many
+ * jobs each can run at once.
  */
 async function countWorkers({ replica: { engine, serving }, workers }: MeasuredShard, nowMs: number, turn: Turn) {
   const byQueue = new Map<string, { count: number; slots: number }>();

@@ -1,10 +1,14 @@
-// Chooses the values of the label `step`. Applications can put anything into a step's name, and Prometheus stores every
-// series that it has ever seen. So each queue gets a fixed number of labels, which it keeps until the process ends.
+// Chooses the values of the `step` label. Applications can put anything into a step's name, and Prometheus stores every
+// series that it has ever seen. Each queue is therefore limited to a fixed number of label values, and keeps the same
+// values until the process exits.
 
 import { type StepGroup, waitKindName } from "@corvo/engine";
 
 export const stepLabelsMax = 40;
-/** A step at which only one job is waiting probably has an ID in its name, so such steps can take only half the labels. */
+/**
+ * If only one job is waiting at a step, the step's name probably contains an ID. Such a step gets its own label value
+ * only while fewer than half of the queue's values are in use.
+ */
 const singleJobLabelsMax = stepLabelsMax / 2;
 export const otherSteps = "_other";
 

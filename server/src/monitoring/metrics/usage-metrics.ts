@@ -13,7 +13,10 @@ function labelsOf({ scope, target, namespace }: BudgetRecord): Record<string, st
   return namespace === "" ? { scope, target } : { scope, target, namespace };
 }
 
-/** The counters leave out the events that were replayed from the log before this call. */
+/**
+ * Registers the metrics of agent jobs and budgets. The counters start at 0, so they exclude events that were replayed
+ * from the Raft log before this call.
+ */
 export function moneyMetrics(registry: Registry, engines: readonly Reads[], clock: Clock): void {
   const eventsOf = (type: Parameters<Reads["eventsOf"]>[0]): number => sumOver(engines, (one) => one.eventsOf(type));
   const budgets = () => engines.flatMap((engine) => engine.budgets(clock.nowMs())).slice(0, budgetLabelsMax);

@@ -2,7 +2,7 @@
 
 import { PprofBuilder } from "./pprof.js";
 
-/** How often the main thread waited for something since the start, and how long in total. */
+/** One cause of delay on the main thread, with how often it has occurred since startup and its total duration. */
 export interface Wait {
   cause: string;
   count: number;

@@ -10,7 +10,7 @@ import { type Frame, PprofBuilder } from "./pprof.js";
 const gate = new OneAtATime("PROFILE_RUNNING", "a profile");
 const secondsMax = 60;
 
-/** Calls `run` when the caller has disconnected, or has lost access. */
+/** Registers a callback that runs when the caller disconnects or loses access. */
 type OnDisconnect = (run: () => void) => void;
 
 /** Records a CPU profile, a heap profile or a heap snapshot, as JSON for Chrome's developer tools. */
