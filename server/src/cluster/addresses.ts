@@ -1,6 +1,7 @@
-// Tracks the address of each node. The replicated state lists them, but only a leader can change it, so nodes that all
-// restart at new addresses would never find each other. This node therefore trusts the address that a connecting node
-// reports, and while there is no leader it also asks the nodes given with `--join`.
+// Tracks the address of each node. The addresses are part of the replicated state, which only a leader can change. If
+// all nodes restarted at new addresses, they could not find each other to elect that leader. This node therefore trusts
+// the address that a connecting node reports. While there is no leader, it also asks the nodes listed in `--join` for
+// the addresses that they know.
 import http from "node:http";
 import https from "node:https";
 import { json } from "node:stream/consumers";
@@ -26,7 +27,10 @@ export interface AddressesOptions {
 
 /** Resolves each node's current peer address, which can be newer than the address in the replicated state. */
 export class Addresses {
-  /** The nodes with a new address. An entry applies only while the replicated state still has the address `from`. */
+  /**
+   * The nodes whose address has changed, by Raft ID. The new address `to` is used only while the replicated state still
+   * has the old address `from`.
+   */
   private readonly moved = new Map<number, { from: string; to: string }>();
   readonly stop: () => void;
 

@@ -17,8 +17,8 @@ import type { Introduction } from "./peer-input.js";
 import { probe } from "./probe.js";
 
 /**
- * Adds a node to the cluster, or throws an RpcError with the remedy. `host` is the host name to which the node sent its
- * request, or empty if that is unknown.
+ * Adds a node to the cluster, or throws an `RpcError` that tells the operator what to fix. `host` is the host name to
+ * which the joining node sent its request, or empty if that is unknown.
  */
 export async function admit(
   membership: Membership | undefined,
@@ -45,9 +45,9 @@ export async function admit(
 }
 
 /**
- * Returns the cluster's ID, key and addresses for a new node. The node needs the addresses from the start, so that it
- * can ask the others for their data if its own gets corrupted. This node first saves the new node's address for the
- * same reason.
+ * Returns what a new node needs to know: the cluster's ID, the cluster key and the other nodes' addresses. The new node
+ * needs the addresses right away, so that it can ask for a fresh copy if its data gets corrupted. This node's data
+ * could get corrupted too, so it first saves the new node's address in its own cluster file.
  */
 async function introduction({ nodes, fileStore, keyForNew }: Membership, added: NodeInfo): Promise<Introduction> {
   const all = nodes.all();
@@ -119,9 +119,9 @@ function assertFits({ shardCount, shard, member: node }: JoinClusterRequest, sha
 }
 
 /**
- * Rejects a mix of loopback and other addresses, because 127.0.0.1 works only if all nodes run on one machine. If this
- * node is still alone and no flag sets its address, it instead starts advertising `host`, at which the new node reached
- * it.
+ * Throws if the cluster would mix loopback addresses with other addresses, because 127.0.0.1 works only if all nodes
+ * run on one machine. There is one exception: if this node is the only node and no flag sets its address, it replaces
+ * its loopback address with `host`, the host name at which the new node reached it.
  */
 async function assertReachable(membership: Membership, { nodeId, addr }: JoinClusterRequest, host: string) {
   const nodes = membership.nodes.all();

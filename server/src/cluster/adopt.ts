@@ -16,9 +16,9 @@ const protocol = "corvo-adopt";
 const responseMsMax = 10_000;
 const lineCharsMax = 4096;
 /**
- * The TLS key of nodes that have no cluster key yet. It is public, so an attacker who can change packets between two
- * nodes can read the real key during the handshake. If all nodes have `--cluster-key`, that key is used instead and is
- * never sent.
+ * The TLS key for adding a node that has no cluster key yet. This key is public, so an attacker who can change packets
+ * between the two nodes can read the real cluster key when the leader sends it. If all nodes are started with
+ * `--cluster-key`, they use that key instead and never send it.
  */
 const wellKnownKey = createHash("sha256").update("a corvo node without a cluster").digest();
 const keysOf = ({ cluster }: ServerOptions) => (cluster.keys.length > 0 ? cluster.keys : [wellKnownKey]);
@@ -74,8 +74,8 @@ export async function waitToBeAdded(
 }
 
 /**
- * Runs the leader's side of the handshake. It connects to a waiting node, calls `add` with the node's description of
- * itself, and sends the result back. Rejects with an explanation if the handshake fails.
+ * Runs the leader's side of the handshake that adds a waiting node. It connects to that node, calls `add` with the
+ * node's description of itself, and sends the result of `add` back. Rejects with an explanation if the handshake fails.
  */
 export async function adopt(
   address: string,
@@ -93,7 +93,10 @@ export async function adopt(
   }
 }
 
-/** Tries each key in turn, because the waiting node may have only one of them while the key is being rotated. */
+/**
+ * Opens a TLS connection to a waiting node. It tries each cluster key in turn, because during a key rotation the
+ * waiting node may have only one of the keys.
+ */
 async function connect(address: string, [key, ...others]: readonly Uint8Array[]): Promise<TLSSocket> {
   const socket = new TlsLinks({ credentials: { keys: [key] } }).connect(address, protocol);
   if (socket === undefined) throw new Error("the address is invalid; use host:port, such as node-1:9000");

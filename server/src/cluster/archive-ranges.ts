@@ -1,5 +1,5 @@
-// Lets a node read a range of another node's archive in order to repair its own. This file has both the client and the
-// handler for that request.
+// Lets a node download a byte range of another node's archive, in order to repair its own damaged copy of that range.
+// This file has both the client and the handler for that request.
 import { pipeline } from "node:stream/promises";
 import type { OpenedReplica } from "@corvo/replica";
 import type { ArchiveItem, ArchiveRange } from "@corvo/storage";
@@ -8,7 +8,8 @@ import { decodeItems, encodeItems } from "./snapshot-format.js";
 
 const path = "/peer/archive";
 /**
- * This header names the node that is meant to respond, because its address may now belong to another node or cluster.
+ * This header identifies the node that the request is meant for. The receiver checks it, because a different node, even
+ * from another cluster, may have taken over the address.
  */
 const nodeHeader = "corvo-node";
 const rangeHeader = "corvo-archive-range";
@@ -23,7 +24,10 @@ interface NodeIdentity {
 
 const nameOf = ({ clusterId, shard, id }: NodeIdentity): string => `${clusterId}/${shard}/${id}`;
 
-/** Fetches another node's records, gaps and damaged ranges within a range. Rejects if the response is incomplete. */
+/**
+ * Fetches one byte range of another node's archive. The result has the records in that range, and markers for the parts
+ * that are empty or damaged on that node. Rejects if the response is incomplete.
+ */
 export function fetchArchiveRange(
   http: PeerHttp,
   address: string,

@@ -12,13 +12,16 @@ import type { PeerHttp } from "./peer-http.js";
 const heldBytesMax = 64 * 1024;
 
 /**
- * The leader's response, or why there is none. The request is `unsent` if it never reached the leader, `refused` if the
- * leader did not execute it, and `lost` if the outcome is unknown. It is `oversized` if its headers are too large to
- * send.
+ * The leader's response, or the reason why there is no response. `unsent` means that the request never reached the
+ * leader, and `refused` that the leader did not execute it. `lost` means that it may or may not have been executed, and
+ * `oversized` that its headers are too large to send.
  */
 export type Outcome = LeaderResponse | "unsent" | "refused" | "lost" | "oversized";
 
-/** Sends a complete request to the leader. Aborting `gone` cancels it there. Never rejects. */
+/**
+ * Sends a request with a fully buffered body to the leader. Aborting the signal `gone` cancels the request. The promise
+ * never rejects.
+ */
 export function askLeader(
   http: PeerHttp,
   address: string,
@@ -66,8 +69,8 @@ export function askLeader(
 }
 
 /**
- * Distinguishes a real response from the error of a node that has lost its leadership. Such an error means either that
- * the request was not executed, or that its outcome is unknown.
+ * Checks whether a response is an error from a node that is no longer the leader. If so, returns `refused` if the
+ * request was not executed, or `lost` if its outcome is unknown. Any other response is returned unchanged.
  */
 function interpret(response: LeaderResponse): Outcome {
   const { headers } = response;

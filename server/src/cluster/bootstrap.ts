@@ -44,9 +44,10 @@ async function clusterFiles(options: ServerOptions): Promise<ClusterFile[]> {
 }
 
 /**
- * Returns the cluster file with which this node opens its data, or undefined if the node is alone or bootstraps a
- * cluster. A node without data first joins the cluster of `--join` or `--discover`, or the cluster whose nodes still
- * know it. `damaged` says that the previous attempt to start found corrupt data.
+ * Returns the content of this node's cluster file, or undefined if the node runs alone or must bootstrap a new cluster.
+ * A node with an empty data directory first joins a cluster: the one given by `--join` or `--discover`, or its former
+ * cluster if those nodes are still trying to connect to it. `damaged` is true if the previous attempt to start found
+ * corrupt data.
  */
 export async function findCluster(
   options: ServerOptions,
@@ -96,8 +97,8 @@ export async function findCluster(
 }
 
 /**
- * Reports whether this node must replace its data with a copy from the leader. `damaged` says that its own data could
- * not be opened.
+ * Reports whether this node must replace its data with a copy from the leader. `damaged` is true if the previous
+ * attempt to start found corrupt data.
  */
 export const mustRejoin = (
   known: ClusterFile | undefined,
@@ -106,8 +107,9 @@ export const mustRejoin = (
   known?.rejoin !== undefined && (known.rejoin.hidden || damaged);
 
 /**
- * Call this when a start has failed. If the cause is corruption that other nodes can repair, it records that in the
- * cluster file and returns true, and the caller starts again.
+ * Call this when the node has failed to start. If `cause` is data corruption and the cluster has other nodes to copy
+ * the data from, this records in the cluster file that the node must rejoin, and returns true. The caller must then
+ * start the node again.
  */
 export async function prepareRejoin(cause: unknown, { dataDir }: ServerOptions, log: Log): Promise<boolean> {
   const reason = damageIn(cause);
@@ -168,7 +170,10 @@ async function joinOrBootstrap(
   return nodes.length === 0 ? undefined : await joinAt(nodes);
 }
 
-/** Creates this node's membership, and bootstraps a cluster if the node is in none yet. */
+/**
+ * Creates the `Membership` for one shard. If the shard has no cluster file yet (`known` is undefined), this bootstraps
+ * a new cluster with this node as its only node.
+ */
 export async function openMembership(
   known: ClusterFile | undefined,
   stores: Storage,

@@ -28,12 +28,13 @@ export interface ClusterFile {
   /** The peer addresses of the other nodes, each as `host:port`. */
   others?: readonly string[];
   /**
-   * Whether this node has ever had data. If the data is gone, the node has forgotten what it acknowledged and needs a
-   * new ID.
+   * Whether this node has ever stored data. If this is true but the data is missing, the node has forgotten log entries
+   * that it acknowledged, so it must rejoin under a new Raft ID.
    */
   hasData?: boolean;
   /**
-   * The boot ID of the machine when this node last ran with `--durable=false`. It is undefined if the log was synced.
+   * Set if this node last ran with `--durable=false`, which does not sync the log to disk. The value is the machine's
+   * boot ID during that run, so that the next start can detect a reboot that may have lost log entries.
    */
   unsynced?: string;
   /** This is set while the node has to rejoin the cluster because its data is damaged. */
@@ -50,12 +51,16 @@ export interface Rejoin {
   /** The Raft ID under which the node will rejoin. It stays the same across retries. */
   member: number;
   /**
-   * Whether the damage would go unnoticed when the data is opened. The next start must then rejoin without opening it.
+   * Whether opening the data would succeed despite the damage. If true, the next start rejoins the cluster right away,
+   * instead of first trying to open the data.
    */
   hidden: boolean;
 }
 
-/** Returns the cluster keys, newest first: those of `--cluster-key`, or else the key in the file. */
+/**
+ * Returns the cluster keys, newest first. These are the keys given with `--cluster-key` or, without that flag, the key
+ * in the cluster file.
+ */
 export function clusterKeys(given: readonly Uint8Array[], file: ClusterFile | undefined): readonly Uint8Array[] {
   return given.length > 0 || !file?.key ? given : [Buffer.from(file.key, "hex")];
 }
@@ -69,8 +74,8 @@ export function isKeyReplaced([newest]: readonly Uint8Array[], { key }: ClusterF
 }
 
 /**
- * Reads the file, and rewrites a copy that is damaged or missing. Returns undefined if the node has never had a peer
- * port.
+ * Reads the cluster file, which is stored twice, and repairs either copy if it is damaged or missing. Returns undefined
+ * if neither copy exists, which means that the node has never had a peer port.
  */
 export async function readClusterFile(dataDir: string): Promise<ClusterFile | undefined> {
   const root = resolve(dataDir);
@@ -85,7 +90,10 @@ export async function readClusterFile(dataDir: string): Promise<ClusterFile | un
   return file;
 }
 
-/** Atomically replaces the file, and then its copy. Only the server's user may read them. */
+/**
+ * Atomically replaces `cluster.json`, and then its second copy. Both files are readable only by the user that runs the
+ * server.
+ */
 export async function writeClusterFile(dataDir: string, file: ClusterFile): Promise<void> {
   const root = resolve(dataDir);
   for (const name of clusterFileNames) await replaceFile(root, name, encode(file));
@@ -145,8 +153,8 @@ export class ClusterFileStore {
   }
 
   /**
-   * Saves the addresses of the other nodes, in case this node can no longer read its data. Resolves when they are on
-   * disk.
+   * Saves the other nodes' addresses in the cluster file, so that this node can still reach them if its replicated
+   * state gets corrupted. Resolves when the addresses are on disk.
    */
   saveNodes(all: readonly Place[]): Promise<void> {
     const others = addressesWithout(this.content.member, all);

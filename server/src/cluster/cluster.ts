@@ -11,7 +11,7 @@ export interface Leader {
   readonly clientUrl: string;
 }
 
-/** What a node knows of its cluster when it decides who serves a request. */
+/** The information about the cluster that a node needs to decide whether to serve a request or forward it. */
 export interface Cluster {
   readonly clock: Clock;
   readonly http: PeerHttp;
@@ -28,8 +28,8 @@ export interface Cluster {
    */
   readonly takesWrites: boolean;
   /**
-   * The monotonic time until which no other node can be the leader, because a majority has recently confirmed this
-   * node.
+   * The monotonic time in milliseconds at which this node's leader lease expires. Until then no other node can be the
+   * leader, because a majority has recently confirmed this node's leadership.
    */
   readonly leadsUntilMs: number;
   /** The current leader, if one is known. */
@@ -40,8 +40,9 @@ export interface Cluster {
    */
   whenLeader(timeoutMs: number, isWanted?: () => boolean): Promise<Leader | undefined>;
   /**
-   * Whether this node may serve stale reads without a leader: its state is complete, and it has heard from a majority
-   * within the last minute. That also limits how long a revoked key can read from a partitioned node.
+   * Whether this node may serve stale reads while there is no leader. That requires a complete copy of the state, and
+   * contact with a majority of the nodes within the last minute. A node that is cut off from the others therefore
+   * serves reads to a revoked API key for at most a minute.
    */
   readonly isRecent: boolean;
   /**

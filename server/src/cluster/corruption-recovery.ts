@@ -1,6 +1,6 @@
-// Recovers from a corrupt log or state on a running node: the node rejoins the cluster under a new Raft ID and copies the state
-// from the leader. This file detects the need and restarts the node, rejoin.ts runs during the next start, and
-// readmit.ts is the leader's side.
+// Recovers a running node whose log or state is corrupt. The node rejoins the cluster under a new Raft ID and copies
+// the state from the leader. This file recognizes the corruption and restarts the node. rejoin.ts sends the request to
+// rejoin during the next start, and readmit.ts handles that request on the leader.
 import { Diverged } from "@corvo/raft";
 import type { Log } from "../util/log.js";
 import type { ClusterFile, ClusterFileStore } from "./cluster-file.js";
@@ -20,15 +20,18 @@ export class CorruptionRecovery {
     private readonly log: Log,
     /** Stops sending Raft messages to the other nodes. */
     private readonly fallSilent: () => void,
-    /** Restarts the node, which then finds the note to rejoin in its cluster file. */
+    /**
+     * Restarts the node. On startup, the node reads its cluster file to learn whether it must rejoin the cluster or
+     * wait for an operator.
+     */
     private readonly reopen: () => void,
     private readonly onFatal: (cause: Error) => void,
   ) {}
 
   /**
-   * Handles the error that has stopped the replica. Returns false if the process must exit. Otherwise the node
-   * restarts, either to replace its damaged data with a copy from the leader, or to wait for an operator because it has
-   * diverged.
+   * Handles the error that has stopped the replica. Returns false if the node cannot recover and the process must exit.
+   * Otherwise the node restarts. After the restart, it replaces damaged data with a copy from the leader. If it instead
+   * has committed entries that the leader lacks (`Diverged`), it waits for an operator.
    */
   recover(cause: unknown): boolean {
     if (cause instanceof Diverged) {
@@ -45,8 +48,8 @@ export class CorruptionRecovery {
   }
 
   /**
-   * Handles the news that this node's ID is no longer in the cluster. If the node was already rejoining under a new ID,
-   * this restarts it to finish that, and returns true.
+   * Call this when this node learns that its Raft ID was removed from the cluster. If the node had asked to rejoin
+   * under a new ID, the removal is expected, so this restarts the node to finish rejoining and returns true.
    */
   replaced(): boolean {
     const { rejoin } = this.file.content;

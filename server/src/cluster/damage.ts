@@ -7,8 +7,8 @@ export const damageRunbook = "docs/operations/troubleshooting.md#a-node-is-damag
 /** The names of the error classes which mean that a file's content differs from what was written. */
 const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "RecoveryError"]);
 /**
- * Matches errors for files that are in use or belong to another node. The data is intact then, and
- * the flags are wrong.
+ * Matches errors about a data directory that is in use or does not fit this node's configuration. Such errors mean that
+ * the server was started with the wrong flags, and not that the data is corrupt.
  */
 const intact = / is in use by |the directory belongs to|uses the backend|the data directory has /;
 /** Matches the Raft core's message for a log that lacks entries which this node has acknowledged to the leader. */
@@ -30,7 +30,8 @@ export function damageIn(cause: unknown): string | undefined {
   return ofFiles.has(name) && !intact.test(message) ? message : undefined;
 }
 
-// These gauges report faults that keep a node from opening its data. Such a node serves only its fault's gauge.
+// Each of these Prometheus gauges reports a fault that keeps a node from opening its data. A node with such a fault
+// serves that gauge as its only metric.
 
 export const divergedGauge = {
   name: "corvo_cluster_diverged",

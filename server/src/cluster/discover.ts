@@ -40,9 +40,9 @@ export interface Discovery {
 }
 
 /**
- * Resolves with the URLs of nodes that this node can join, or with an empty list if it must bootstrap the cluster. The
- * node with the lowest name bootstraps, but only while exactly `expect` nodes, itself included, report that they have
- * no data. So a node that has lost its disk never starts a second cluster.
+ * Resolves with the URLs of nodes that this node can join, or with an empty list if it must bootstrap the cluster. A
+ * cluster is bootstrapped only when exactly `expect` nodes, including this one, report that they have no data. The node
+ * whose name sorts first then does it. This rule keeps a node that has lost its disk from starting a second cluster.
  */
 export async function discover(discovery: Discovery, log: Log, signal: AbortSignal): Promise<readonly string[]> {
   const { name, bind, keys, expect, places, clock } = discovery;
@@ -72,13 +72,17 @@ export async function discover(discovery: Discovery, log: Log, signal: AbortSign
   }
 }
 
-/** Tells waiting nodes that this node is already in a cluster. `url` returns its URL for clients. */
+/**
+ * Responds to discovery requests from new nodes, telling them that this node is already in a cluster that they can
+ * join. `url` returns this node's URL for clients.
+ */
 export const respondAsNode = (links: TlsLinks, url: () => string): void =>
   links.accept(protocol, (socket) => socket.end(nodePrefix + url()));
 
 /**
- * Resolves a host name to candidate nodes, which all use the same ports. `httpPort` is undefined with HTTPS, because
- * the nodes' certificates are not valid for their IP addresses.
+ * Looks up a host name in DNS, and returns the peer address and URL of a possible node for each IP address. All nodes
+ * are assumed to use the same ports. With HTTPS, pass no `httpPort` to leave the URLs empty, because the nodes'
+ * certificates are not valid for their IP addresses.
  */
 export async function placesOf(hostName: string, peerPort: number, httpPort?: number): Promise<readonly Place[]> {
   const found = await lookup(hostName, { all: true }).catch(() => []);
@@ -111,9 +115,10 @@ function ask(links: TlsLinks, address: string): Promise<string> {
 const listenMs = 1500;
 
 /**
- * Listens briefly for nodes of a former cluster, so that a first node which has lost its data does not bootstrap a
- * second cluster. Resolves with the URL of a node that connects, or with undefined if none does. Rejects with
- * `JoinRejected` if a node connects with an unknown key, because it cannot report its URL then.
+ * Listens briefly for connections from the nodes of a cluster that this node used to belong to. Without this check, a
+ * cluster's first node would bootstrap a second cluster after losing its data. Resolves with the URL of a node that
+ * connects, or with undefined if none does. Rejects with `JoinRejected` if a node connects with an unknown cluster key,
+ * because its URL cannot be learned then.
  */
 export async function findFormerCluster(
   { cluster, clock }: ServerOptions,

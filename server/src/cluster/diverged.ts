@@ -11,7 +11,10 @@ import type { StartState } from "./startup-responses.js";
 
 const reminderMs = 10 * 60_000;
 
-/** Returns at once unless a shard of this node has diverged. Otherwise it waits, and rejects when `signal` is aborted. */
+/**
+ * Blocks the startup if a shard has diverged, which means that it has committed entries that the leader lacks. It then
+ * logs an error regularly, and rejects when `signal` is aborted. If no shard has diverged, it returns at once.
+ */
 export async function waitIfDiverged(
   options: ServerOptions,
   log: Log,

@@ -16,7 +16,8 @@ export function canTakeOver(membership: Membership, id: number): boolean {
 }
 
 /**
- * Transfers a shard's leadership away whenever this node is drained and leads it. Returns a function that stops this.
+ * Starts a timer that transfers the shard's leadership to another node whenever this node is the leader although an
+ * operator has drained it. Returns a function that stops the timer.
  */
 export function handOverWhileDrained(membership: Membership, log: Log): () => void {
   const {

@@ -14,7 +14,7 @@ export interface NodeInGroup {
   voter: boolean;
   rejoining: boolean;
   isReachable: boolean;
-  /** Whether this node has heard from the node since its own start. */
+  /** Whether the local node has received a message from the described node since the local node started. */
   wasSeen: boolean;
   /** Whether the node has announced a clean shutdown, and has not connected since. */
   hasStopped: boolean;

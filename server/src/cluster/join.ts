@@ -101,7 +101,10 @@ export async function joinCluster(
  */
 const isFinal = ({ status, text }: JoinResponse, sinceMs: number): boolean =>
   status === 409 ? sinceMs >= nameTakenMsMax || text.includes(otherShards) : status < 500 && status !== 429;
-/** This error code is kept in the message, because the runbook tells operators to look for it. */
+/**
+ * The error code for a node whose number of shards differs from the cluster's. The code is included in the error
+ * message, because operators search for it when they troubleshoot.
+ */
 const otherShards = "SHARD_COUNT_MISMATCH";
 
 function fileOf(
@@ -141,8 +144,9 @@ interface JoinAttempt {
 }
 
 /**
- * A cluster from before the first release would accept this node, although the two cannot read each other's data. Later
- * versions check that themselves. The join call reports a target that does not respond.
+ * Throws if `target` runs a prerelease version of Corvo. Such a cluster would accept this node, although their data
+ * formats are incompatible. Released versions make this check themselves. If `target` does not respond, this does not
+ * throw, because the join request that follows reports that error.
  */
 async function assertReleased(target: string, options: ServerOptions, signal: AbortSignal): Promise<void> {
   const version = await new Promise<unknown>((resolve, reject) => {
@@ -171,7 +175,8 @@ function startRequest(url: string, method: string, options: ServerOptions, signa
 }
 
 /**
- * Sends one join request. Unless a flag sets this node's peer address, the connection's local address is used for it.
+ * Sends one join request. Unless a flag sets this node's peer address, the request advertises the local IP address of
+ * its own connection.
  */
 function ask(
   target: string,

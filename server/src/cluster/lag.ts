@@ -1,10 +1,10 @@
-// Tells a follower whether its state is recent enough to serve clients, from the applied index that the leader reports
-// every second.
+// Decides whether a follower's state is recent enough to serve clients. The decision is based on the applied index that
+// the leader reports every second.
 
 /** A follower is ready for clients while it lags by less than this. */
 const lagMsMax = 5000;
 
-/** Compares a follower's applied index with the recent history of the leader's. */
+/** Compares a follower's applied index with the applied indexes that the leader has recently reported. */
 export class Lag {
   /** The leader's applied index at recent times, oldest first. */
   private samples: { atMs: number; index: number }[] = [];

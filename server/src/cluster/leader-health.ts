@@ -18,11 +18,14 @@ const noticeableSyncMs = 100;
 const slowerFactor = 5;
 /** Another node's report is ignored once it is this old. Nodes report every second. */
 const reportMsMax = 3000;
-/** The minimum time between two transfers, so that leadership does not circle among unhealthy nodes. */
+/**
+ * The minimum time between two leadership transfers, so that unhealthy nodes do not keep passing leadership to each
+ * other.
+ */
 const pauseMs = 60_000;
 /**
- * After a node has resigned as an unhealthy leader, load balancing gives it no shard for this long, because some faults
- * appear only while a node leads.
+ * After a node has given up leadership because it was unhealthy, load balancing does not make it the leader of any
+ * shard for this long. The node may look healthy as a follower, because some faults appear only on a leader.
  */
 const resignedMs = 5 * 60_000;
 
@@ -107,7 +110,10 @@ export class LeaderHealth {
     return this.slowSyncs > 0 ? Math.round(this.options.syncs.syncMsLast * 1000) : 0;
   }
 
-  /** This node's median sync time in microseconds, or 0 if it is unknown. The leader compares it with its own. */
+  /**
+   * This node's median time for a disk sync in microseconds, or 0 if it is unknown. The leader uses this value to
+   * compare its own disk with this node's disk.
+   */
   get typicalSyncUs(): bigint {
     return BigInt(Math.ceil(this.speed.typicalMs * 1000));
   }
@@ -123,8 +129,8 @@ export class LeaderHealth {
     const nowMs = clock.monotonicMs();
     this.countSyncs();
     this.speed.sample();
-    // The resignation is extended while this disk is still slow, so that load balancing does not bring shards back to
-    // it.
+    // If this node has given up leadership and its disk is still far slower than another node's, it stays ineligible
+    // for longer, so that load balancing does not make it a leader again.
     if (this.hasResigned && [...this.reports.keys()].some((id) => this.isFarFaster(id)))
       this.resignedUntilMs = nowMs + resignedMs;
     const others = followers();
@@ -157,7 +163,7 @@ export class LeaderHealth {
     if (this.slowSyncs > 1 || this.hangsMs >= slowSyncMs) return "its disk takes more than a second to sync";
     const oneWayPeers = others.filter((id) => peers.isConnected(id) && !peers.isCalledBy(id));
     if (oneWayPeers.length > 0 && oneWayPeers.length * 2 >= others.length) return "other nodes cannot connect to it";
-    // Resigning makes writes faster only if the faster nodes form a majority by themselves.
+    // Giving up leadership speeds up writes only if the nodes with faster disks form a majority without this node.
     const faster = others.filter((id) => this.isFarFaster(id));
     if (faster.length * 2 > others.length + 1 && !faster.every(this.options.isDrained))
       return "its disk is far slower than those of the other nodes";
@@ -165,8 +171,8 @@ export class LeaderHealth {
   }
 
   /**
-   * Reports whether another node's disk is far faster than this node's. A node that has resigned does not count,
-   * because its disk may be fast only while it is not the leader.
+   * Reports whether another node's disk is far faster than this node's. Returns false for a node that has recently
+   * given up leadership because it was unhealthy, since its disk may be fast only while it is a follower.
    */
   private isFarFaster(id: number): boolean {
     const otherMs = this.reports.get(id)?.syncMs ?? 0;

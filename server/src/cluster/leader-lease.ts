@@ -1,12 +1,13 @@
-// Maintains the leader's lease, which is the time until which no other node can be elected. A leader that was paused or
-// partitioned does not know at once that it was replaced. Its commands cannot commit, but many requests need no
-// command, such as an empty fetch or a request with an unknown API key, and those rely on the lease.
+// Maintains the leader's lease, which is the period in which no other node can be elected. A leader that was paused or
+// partitioned does not learn at once that it was replaced. It cannot commit writes, but it could still respond from
+// stale state to requests that write nothing, such as a fetch that finds no job or a request with an unknown API key.
+// The lease prevents that.
 import type { Clock } from "@corvo/protocol";
 import { defaultTiming } from "@corvo/raft";
 import { detach } from "../util/uncaught.js";
 
 export interface LeaseTimes {
-  /** How long a confirmation is valid, counted from when it was requested. */
+  /** How long the lease lasts after a majority has confirmed it, counted from when the confirmation was requested. */
   leaseMs: number;
   renewMs: number;
 }
@@ -18,14 +19,14 @@ export interface LeaseTimes {
  */
 export class LeaderLeaseTimes implements LeaseTimes {
   /**
-   * This never exceeds the default timeout, because a restarted node forgets its leader and may vote sooner than its
-   * configured timeout suggests.
+   * The shortest election timeout of any node. It is capped at the default timeout, because a restarted node forgets
+   * its leader and may vote sooner than its configured timeout suggests.
    */
   #timeoutMs = defaultTiming.electionTimeoutMs;
 
   /**
-   * Takes a node's election timeout into account, where 0 means the default. Call it before that node can confirm the
-   * leader.
+   * Shortens the lease if this election timeout is the shortest so far. A value of 0 means the default timeout. Call
+   * this for each node before that node can take part in confirming the lease.
    */
   consider(electionTimeoutMs: number): void {
     if (electionTimeoutMs > 0) this.#timeoutMs = Math.min(this.#timeoutMs, electionTimeoutMs);
@@ -40,8 +41,8 @@ export class LeaderLeaseTimes implements LeaseTimes {
 }
 
 /**
- * The timeout for one confirmation. It is long because a late confirmation is still valid for the requests that arrived
- * before it was requested.
+ * How long to wait for a majority to confirm the lease. The timeout is long because even a late confirmation is useful:
+ * it lets the node serve the requests that were already waiting when the confirmation was requested.
  */
 const roundMsMax = 5000;
 
@@ -73,8 +74,8 @@ export class LeaderLease {
   }
 
   /**
-   * Asks for a confirmation now. The lease counts from the time of the request, because the response may have waited in
-   * a socket while this process was paused.
+   * Asks a majority to confirm the lease now, and extends the lease if it does. The lease is counted from the time of
+   * the request, because the response may have waited in a socket while this process was paused.
    */
   async ask(timeoutMs: number): Promise<boolean> {
     const askedMs = this.clock.monotonicMs();

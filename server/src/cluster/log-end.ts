@@ -1,5 +1,5 @@
-// Checks at start that the log has not lost acknowledged entries, by comparing its end with the newest snapshot and
-// with the cluster file.
+// Checks at startup that the log has not lost acknowledged entries. It compares the log with the newest snapshot, and
+// uses the cluster file to detect a reboot after which unsynced entries may be missing.
 import { readFileSync } from "node:fs";
 import { uptime } from "node:os";
 import { decodeConf } from "@corvo/raft";
@@ -9,9 +9,10 @@ import type { Log } from "../util/log.js";
 import type { ClusterFile } from "./cluster-file.js";
 
 /**
- * Checks that the log does not end before the newest snapshot. A snapshot contains only entries that were in the log on
- * disk, unless it came from another node, so a shorter log has lost acknowledged entries. With `--durable=false`, that
- * can happen in a power cut, and a single node then continues from the snapshot. In all other cases this throws.
+ * Throws if the log ends before the newest snapshot. A node takes snapshots only of entries that are in its log on
+ * disk, so a shorter log has lost acknowledged entries. There are two exceptions. A snapshot that was received from
+ * another node may be ahead of the log. And a single node with `--durable=false` can lose entries in a power cut, so it
+ * continues from the snapshot.
  */
 export async function assertLogReachesSnapshot(storage: Storage, durable: boolean, logger: Log): Promise<void> {
   const { log, snapshots } = storage;
@@ -34,9 +35,9 @@ export async function assertLogReachesSnapshot(storage: Storage, durable: boolea
 }
 
 /**
- * Throws if a node without `cluster.json` belongs to a cluster according to its snapshot. Such a node would wait
- * forever for the votes of the other nodes, because it cannot reach them without the cluster key. It may start if its
- * flags provide the key and the peer port.
+ * Throws if `cluster.json` is missing although the newest snapshot lists other nodes. Without the cluster key from that
+ * file, this node could not reach the others and would wait forever for their votes. The missing file is tolerated if
+ * flags provide both the cluster key and the peer port.
  */
 export async function assertAlone(
   { snapshots, identity }: Pick<Storage, "snapshots" | "identity">,
@@ -63,8 +64,8 @@ export function machineBootId(file = "/proc/sys/kernel/random/boot_id"): string 
 }
 
 /**
- * Two measurements of the same boot time can differ by this much. If the clock is set by more than that, the node
- * assumes a reboot, which is the safe mistake.
+ * Two measurements of the machine's boot time can differ by this much without a reboot. If the system clock is adjusted
+ * by more than this, the node wrongly assumes a reboot, which errs on the safe side.
  */
 const bootTimeErrorSeconds = 3;
 

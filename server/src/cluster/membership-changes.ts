@@ -20,7 +20,10 @@ const pauseMs = 25;
 export type Change = { join: NodeInfo } | { remove: string } | { lead: string };
 export type Outcome = { added: boolean } | Refusal;
 
-/** Adds a node to all shards under one ID. `added` is false if it was already in the cluster. */
+/**
+ * Adds a node to the Raft groups of all shards, with the same Raft ID in each. In the result, `added` is false if the
+ * node was already in the cluster.
+ */
 export async function addNode(membership: Membership, node: NodeInfo): Promise<Outcome> {
   const joined = await membership.nodes.join(node);
   if (isRefusal(joined)) return joined;
@@ -42,8 +45,8 @@ export async function requestRemoval(membership: Membership, name: string): Prom
 }
 
 /**
- * Asks a shard's leader once to transfer leadership to the named node. The reason is `TRANSFER_FAILED` if that node did
- * not take over.
+ * Asks a shard's leader to transfer leadership to the named node, without retrying. Returns an error with the reason
+ * `TRANSFER_FAILED` if that node did not take over.
  */
 export async function moveLeader(ofShard: Membership, name: string): Promise<Refusal | undefined> {
   const outcome = await ask(ofShard, { lead: name }, pauseMs).catch(notLeader);
@@ -59,7 +62,7 @@ export function acceptChanges(http: Pick<Membership["http"], "on">, nodes: Clust
     await once(stream, "close");
   };
   http.on(path, (stream) => {
-    // The same error also rejects the code that reads the stream, so it is ignored here.
+    // Stream errors can be ignored here, because reading the stream fails with the same error.
     stream.on("error", () => {});
     respond(stream).catch(() => stream.destroy());
   });
@@ -71,8 +74,9 @@ async function change(nodes: ClusterNodes, wanted: Change): Promise<Outcome> {
 }
 
 /**
- * Transfers leadership to the named node, provided that it has caught up, because commands would otherwise wait for it.
- * This is checked on the leader, which alone knows how much of the log each node has.
+ * Transfers leadership to the named node if its log has caught up. Otherwise it returns an error, because writes would
+ * be blocked while that node catches up. This runs on the leader, because only the leader knows how much of the log
+ * each node has.
  */
 async function handOver(nodes: ClusterNodes, name: string): Promise<Refusal | undefined> {
   const next = nodes.all().find((node) => node.name === name);

@@ -45,7 +45,7 @@ import { deleteFormerData } from "./rejoin.js";
 import { SharedPoll } from "./shared-poll.js";
 import { SnapshotTransfers } from "./snapshot-transfer.js";
 
-/** The other nodes reject this one, because the cluster needs a newer version of Corvo. */
+/** The error for a node that the other nodes reject because its version of Corvo is too old for the cluster. */
 export class NodeTooOld extends Error {
   override name = "NodeTooOld";
 }
@@ -82,10 +82,16 @@ export class Membership implements Cluster {
   private isLeaving = false;
   readonly fileStore: ClusterFileStore;
   readonly recovery: CorruptionRecovery;
-  /** Whether this process has already started deleting the damaged data that was set aside for a rejoin. */
+  /**
+   * A node that rejoins the cluster keeps its damaged data until it is a voter again. This flag is true once this
+   * process has started to delete that data.
+   */
   private hasDeletedFormerData = false;
   private opened: OpenedReplica | undefined;
-  /** The median of the nodes' clocks, so that one wrong clock cannot change the time of the log. */
+  /**
+   * A clock that follows the median of all nodes' clocks, so that one node with a wrong clock cannot distort the
+   * timestamps in the log.
+   */
   readonly clock: ClusterClock;
   private clusterNodes: ClusterNodes | undefined;
   private agreement: Agreement | undefined;
@@ -103,13 +109,19 @@ export class Membership implements Cluster {
   /** The most recent leader that this node has known. It keeps its value during an election. */
   private lastLeader: NodeState | undefined;
   readonly addresses: Addresses;
-  /** This node's memberships in all shards. It is set after all shards have started. */
+  /**
+   * This node's `Membership` object for each shard, indexed by shard number. The list is empty until all shards have
+   * started.
+   */
   inAllShards: readonly Membership[] = [];
   /** Whether the node has finished starting. Until then, it takes part in Raft but reports itself as behind. */
   servesClients = false;
   /** The address of the peer port, once it is open. */
   listensOn: string | undefined;
-  /** Returns the engine level of shard 0. It is undefined in shard 0 itself. */
+  /**
+   * Returns the engine level (the version of the state machine's behavior) of shard 0, which the other shards follow.
+   * This field is undefined in shard 0 itself.
+   */
   followsLevel: (() => number) | undefined;
 
   constructor(
@@ -209,7 +221,10 @@ export class Membership implements Cluster {
     return this.clusterNodes;
   }
 
-  /** Advertises this host to the other nodes from now on. Returns false if a flag has fixed the address. */
+  /**
+   * Changes the host in the address that this node advertises to the other nodes. Returns false, and changes nothing,
+   * if a flag sets that address.
+   */
   async moveTo(host: string): Promise<boolean> {
     const { cluster } = this.options;
     const { peerBind, clientUrl } = cluster;
@@ -325,7 +340,7 @@ export class Membership implements Cluster {
     return this.copies?.receiving === true || (this.hasPeers && !this.isListedInState);
   }
 
-  /** The progress of the copies that this node is receiving, summed over all shards. */
+  /** The progress in bytes of the snapshots that this node is receiving from the leaders, summed over all shards. */
   get copyProgress(): { copiedBytes: bigint; copyTotalBytes: bigint } {
     const sum = (field: "copiedBytes" | "totalBytes"): bigint =>
       BigInt(Math.round(this.inAllShards.reduce((bytes, { copies }) => bytes + (copies?.progress?.[field] || 0), 0)));
@@ -416,7 +431,8 @@ export class Membership implements Cluster {
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
     this.lease.follow(this.hasPeers && this.leads);
     this.abandonSilentLeader();
-    // A node that finds its own ID removed connects to nobody, so no peer would tell it to finish rejoining.
+    // If this node's own Raft ID has been removed, the node may have to finish rejoining under a new ID. It must check
+    // that here, because a removed node connects to no other node that could tell it.
     if (this.clusterNodes.removed().has(this.self.id)) this.recovery.replaced();
     // Until the state lists this node, the list of peers is unknown, so any node with the cluster key may connect.
     if (!this.isListedInState) return;
@@ -425,9 +441,9 @@ export class Membership implements Cluster {
   }
 
   /**
-   * Disconnects from a former leader that has gone silent, so that the calls forwarded to it fail over to the new
-   * leader at once. A former leader that is still reachable is left to respond, because it knows whether it executed
-   * them.
+   * Disconnects from a former leader that has stopped responding, so that the requests forwarded to it fail over to the
+   * new leader at once. If the former leader is still reachable, the connection stays open, because only that node
+   * knows whether it executed those requests.
    */
   private abandonSilentLeader(): void {
     const { leader, lastLeader } = this;
@@ -455,8 +471,8 @@ export class Membership implements Cluster {
   }
 
   /**
-   * Saves the other nodes' addresses in the cluster file. Once this node votes, it also deletes data from before a
-   * rejoin.
+   * Saves the other nodes' addresses in the cluster file. If this node has rejoined the cluster and is a voter again,
+   * this also deletes the damaged data that was kept during the rejoin.
    */
   private updateFiles(all: readonly NodeState[]): void {
     const failed = (cause: Error) =>
@@ -480,7 +496,7 @@ export class Membership implements Cluster {
         reason: message,
       });
     if (this.recovery.replaced()) return;
-    // A node is removed from shard 0 last, so the process exits only then.
+    // The process exits only when this node is removed from shard 0, which is the last step of removing a node.
     if (this.self.shard > 0) return this.log.warn("this node was removed from a shard", { shard: this.self.shard });
     this.onFatal(
       "to rejoin the cluster, start this node with an empty data directory and --join",
@@ -509,8 +525,8 @@ export class Membership implements Cluster {
 
 const recentMsMax = 60_000;
 /**
- * How often a request that waits for a leader checks that its client is still connected, so that its memory can be
- * freed.
+ * While a request waits for a leader, the node checks at this interval whether the client has disconnected, so that it
+ * can free the request's memory.
  */
 const wantedCheckMs = 100;
 const startMsMax = 5000;

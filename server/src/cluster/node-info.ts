@@ -14,7 +14,10 @@ export function defaultClientUrl({ tls }: ServerOptions, peerAddress: string, po
   return `${tls === undefined ? "http" : "https"}://${peerAddress.slice(0, peerAddress.lastIndexOf(":"))}:${port}`;
 }
 
-/** Returns the version and the highest engine level of this build. */
+/**
+ * Returns this build's Corvo version, and the highest engine level (the version of the state machine's behavior) that
+ * it supports.
+ */
 export function describeBuild({ levels = buildLevels }: ServerOptions): Pick<NodeInfo, "version" | "engineLevelMax"> {
   return { version: serverVersion, engineLevelMax: levels.max };
 }

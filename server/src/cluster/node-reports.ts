@@ -64,8 +64,8 @@ interface ReportedNode {
 }
 
 /**
- * The number of round trips that are kept. The shortest is reported, because event loop delays only add to the true
- * time.
+ * The number of round-trip times that are kept for each node. The status reports the shortest, because event loop
+ * delays can only make a measurement too long.
  */
 const tripsKept = 8;
 const nowUs = (clock: Clock): bigint => BigInt(Math.round(clock.monotonicMs() * 1000));
@@ -111,7 +111,7 @@ export class NodeReports {
   private readonly ownPace = new RateMeter();
   private disk = { freeBytes: 0n, bytes: 0n, atMs: Number.NEGATIVE_INFINITY };
 
-  /** The last argument is this node's Raft ID, which is 0 if the node cannot have peers. */
+  /** `member` is this node's Raft ID, or 0 if the node cannot have peers. */
   constructor(
     private readonly dataDir: string,
     private readonly clock: Clock,
@@ -137,7 +137,8 @@ export class NodeReports {
     const trip = echo && lastSeenUs - echo.sentUs - echo.heldUs;
     const trips = [...(trip !== undefined && trip > 0n ? [trip] : []), ...(known?.trips ?? [])].slice(0, tripsKept);
     this.nodes.set(id, { pace, report, lastSeenMs: nowMs, lastSeenUs, trips });
-    // A time in the future comes from a wrong clock, and would hide that later backups are missing.
+    // A backup time in the future comes from a wrong clock. It is ignored, because it would make the last backup look
+    // recent even after backups have stopped.
     const backupMs = Number(report.backupAtMs);
     if (backupMs > this.backupMs && backupMs <= nowMs) detach("recording a backup", this.noteBackup(backupMs));
   }
@@ -234,7 +235,10 @@ export class NodeReports {
     };
   }
 
-  /** The latest measurement of the data disk, which is repeated every 10 s. Both numbers are 0 before the first one. */
+  /**
+   * Returns the free and total bytes of the data disk, which is measured at most every 10 seconds. Both numbers are 0
+   * before the first measurement.
+   */
   diskSpace(): { freeBytes: number; totalBytes: number } {
     this.refreshDisk(this.clock.nowMs());
     return { freeBytes: Number(this.disk.freeBytes), totalBytes: Number(this.disk.bytes) };

@@ -42,7 +42,8 @@ export async function transferLeadership(membership: Membership | undefined, nam
 }
 
 /**
- * Marks a node as drained, and waits up to five seconds for other nodes to lead all shards. drain.ts moves the leaders.
+ * Marks a node as drained, and waits up to five seconds until it no longer leads any shard. The leadership transfers
+ * themselves happen in drain.ts.
  */
 export async function drainNode(membership: Membership | undefined, name: string) {
   const { nodes, clock, inAllShards } = withPeers(membership);

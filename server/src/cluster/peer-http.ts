@@ -19,8 +19,9 @@ const connectionsMax = 32;
 /** The most concurrent streams on one connection. */
 const streamsMax = 16_384;
 /**
- * The flow-control window of one stream, which allows 250 MB/s at a round trip of 1 ms. Up to this much is buffered for
- * a client that does not read, and counts towards that client's unread responses.
+ * The HTTP/2 flow-control window of one stream, which allows 250 MB/s at a round trip of 1 ms. If a client stops
+ * reading a forwarded response, this node buffers up to this many bytes, which count towards that client's limit on
+ * unread responses.
  */
 const streamWindowBytes = 256 * 1024;
 /**
@@ -30,8 +31,8 @@ const sessionWindowBytes = 16 * 1024 * 1024;
 /** The number of extra headers that are allowed, because a node adds its own when it forwards a request. */
 const addedHeadersMax = 32;
 /**
- * The largest header block that may be sent, above which Node.js closes the session. It stays below 144 KiB (nine
- * frames), at which the receiver would close the session.
+ * The size limit for the headers that this node sends, above which Node.js closes the session. The limit must stay
+ * below 144 KiB (nine HTTP/2 frames), because the receiver closes the session at that size.
  */
 const sentHeaderBytesMax = 4 * transportLimits.headerBytesMax;
 const settings: http2.Settings = { enablePush: false, initialWindowSize: streamWindowBytes };
@@ -47,8 +48,8 @@ interface Connection {
   readonly session: http2.ClientHttp2Session;
   readonly allowance: ResetAllowance;
   /**
-   * Whether the other node has rejected a stream on this connection as overloaded. Such a connection is avoided,
-   * because it may keep rejecting streams although it responds to pings.
+   * Whether the other node has rejected a stream on this connection because of overload. New requests avoid such a
+   * connection, because it may keep rejecting streams although it responds to pings.
    */
   isRetired: boolean;
 }
@@ -82,8 +83,8 @@ export class PeerHttp {
       maxSessionMemory: sessionMemoryMiB,
       maxSendHeaderBlockLength: sentHeaderBytesMax,
       maxSessionRejectedStreams: streamsMax,
-      // Invalid frames are tolerated, because one client's forwarded request must not close the connection that all
-      // share.
+      // Invalid frames are tolerated, because the forwarded requests of many clients share a connection, and one bad
+      // request must not close it.
       maxSessionInvalidFrames: 2 ** 32 - 1,
       maxHeaderListPairs: transportLimits.headersMax + addedHeadersMax,
       settings: { ...settings, maxConcurrentStreams: streamsMax },
@@ -152,9 +153,10 @@ export class PeerHttp {
   }
 
   /**
-   * Returns the oldest connection that has room for a request, and opens another one if necessary. If the limit is
-   * reached and all connections are full, the newest takes the overload. Retired connections count towards the limit
-   * and are the last resort, because clients can keep them open with streams that never finish.
+   * Chooses the connection for a request: the oldest one that has room and is not marked `isRetired`, or else a new
+   * one. Once `connectionsMax` connections are open, it falls back to a retired connection with room, and then to the
+   * newest connection even if that is full. Retired connections count towards the limit, because clients can keep them
+   * open with streams that never finish.
    */
   #connectionTo(address: string): Connection {
     const open = [...this.#dialled].filter(
@@ -166,7 +168,10 @@ export class PeerHttp {
     return open.find(({ allowance }) => allowance.hasRoom) ?? open[connectionsMax - 1];
   }
 
-  /** Closes an idle connection, unless it is the oldest connection to its node that is not retired. */
+  /**
+   * Closes a connection if it is idle. For each node, the oldest connection that is not marked `isRetired` stays open
+   * for future requests.
+   */
   #closeIfSpare(connection: Connection): void {
     const oldest = [...this.#dialled].find(({ address, isRetired }) => address === connection.address && !isRetired);
     if (connection !== oldest && connection.allowance.isIdle) connection.session.close();
@@ -261,16 +266,18 @@ export class PeerHttp {
     for (const start of this.#handlers.keys()) if (path.startsWith(start) && start.length > best.length) best = start;
     const handler = this.#handlers.get(best);
     if (handler !== undefined) return handler(stream, headers, rawHeaders);
-    // A node can vote, and even be elected, before it has registered its handlers. This status makes the sender retry.
+    // No handler matches. A starting node can vote, and even be elected, before it has registered its handlers, so it
+    // responds with a status that makes the sender retry.
     stream.on("error", () => {});
     stream.respond({ ":status": misdirected }, { endStream: true });
   }
 }
 
 /**
- * The burst size and the rate of resets stay below nghttp2's limits, which are 1,000 at once and 33 a second. Node.js
- * can raise those, but has no option for nghttp2's limit on malformed requests. Such requests end with a reset too, so
- * this allowance covers both limits.
+ * `resetsBurst` and `msPerReset` keep a connection's stream resets below the limits of nghttp2, the HTTP/2 library in
+ * Node.js, which allows 1,000 resets at once and 33 a second. Raising those limits would not be enough, because nghttp2
+ * also limits malformed requests, and Node.js has no option for that. A malformed request ends with a reset too, so
+ * counting resets covers both limits.
  */
 const resetsBurst = 800;
 const msPerReset = 1000 / 25;
@@ -282,7 +289,10 @@ const msPerReset = 1000 / 25;
  */
 class ResetAllowance {
   #open = 0;
-  /** The monotonic time at which past resets no longer count. */
+  /**
+   * The monotonic time at which all past resets will have stopped counting towards the limit. Each reset moves this
+   * time forward by `msPerReset`.
+   */
   #forgottenMs = 0;
 
   constructor(private readonly clock: Clock) {}

@@ -22,7 +22,7 @@ export function isPeerAddress(value: unknown): value is string {
   }
 }
 
-/** Validates the fields of an object, and returns a copy that has only the fields with a check. */
+/** Validates each field of `value` with its function in `checks`, and returns a copy with only those fields. */
 function checked<T>(what: string, value: unknown, checks: Record<keyof T, Check>): T {
   const fields = Object.entries<Check>(checks).map(([name, isValid]) => {
     const field = (value as Record<string, unknown> | null)?.[name];
@@ -51,7 +51,8 @@ export const checkedIntroduction = (value: unknown): Introduction =>
   });
 
 /**
- * Returns the peer addresses in a cluster status, by node name, and skips nodes without a valid one. It never throws.
+ * Extracts the peer address of each node from a cluster status response, keyed by node name. Nodes without a valid
+ * address are skipped, so this never throws.
  */
 export function addressesIn(status: unknown): Map<unknown, string> {
   const nodes = (status as { nodes?: unknown } | null | undefined)?.nodes;

@@ -5,7 +5,10 @@ import { TlsLinks } from "@corvo/raft";
 const protocol = "corvo-probe";
 const timeoutMs = 3000;
 
-/** Listens for the leader's probe. Resolves with a function that closes the port. */
+/**
+ * Opens a port on a joining node, so that the leader can check that it can connect to the node. Resolves with a
+ * function that closes the port.
+ */
 export async function serveProbes(address: string, key: Uint8Array): Promise<() => Promise<void>> {
   const links = new TlsLinks({ credentials: { keys: [key] } });
   links.accept(protocol, (socket) => socket.end());

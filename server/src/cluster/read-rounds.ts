@@ -1,5 +1,6 @@
-// Makes reads linearizable in batches. One round of confirmation by a majority shows that this node is up to date for
-// all the reads that were waiting when the round began. A read never relies on a round that began before it arrived.
+// Makes reads linearizable in batches. In each round, this node confirms with a majority that its state is current, and
+// that one confirmation serves all the reads that were waiting when the round began. A read that arrives during a round
+// waits for the next round.
 import { type Clock, repeat } from "@corvo/protocol";
 import { detach } from "../util/uncaught.js";
 
@@ -11,7 +12,10 @@ interface Read {
   end(isConfirmed: boolean): void;
 }
 
-/** Runs one round of confirmation at a time, and lets all waiting reads share the next round. */
+/**
+ * Confirms with a majority that this node's state is current, on behalf of waiting reads. Only one confirmation (a
+ * round) runs at a time, and all reads that arrive meanwhile share the next round.
+ */
 export class ReadRounds {
   #isRunning = false;
   /** The reads that wait for the next round. */
@@ -24,8 +28,8 @@ export class ReadRounds {
   ) {}
 
   /**
-   * Waits for the next round. Resolves with false if no majority has confirmed it in time, or if the read is no longer
-   * wanted.
+   * Waits for the next confirmation that this node's state is current. Resolves with false if a majority does not
+   * confirm that in time, or if `isWanted` returns false, for example because the client has disconnected.
    */
   wait(isWanted = () => true): Promise<boolean> {
     return new Promise((end) => {
@@ -48,7 +52,10 @@ export class ReadRounds {
   }
 }
 
-/** Drops the reads whose clients have disconnected. No limit counts their memory any more, so they must not pile up. */
+/**
+ * Drops the reads whose clients have disconnected. Such reads no longer count towards any memory limit, so they could
+ * otherwise pile up without bound.
+ */
 function endUnwanted(reads: Set<Read>): void {
   for (const read of reads) {
     if (read.isWanted()) continue;

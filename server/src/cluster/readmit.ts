@@ -30,7 +30,9 @@ export interface RejoinResponse {
   reason: string;
   /** Whether the rejection is permanent, so that the node must stop retrying. */
   final?: boolean;
-  /** The leader's peer address, which a node that is not the leader includes if it knows it. */
+  /**
+   * The leader's peer address. A follower sets this field if it knows the leader, so that the sender can retry there.
+   */
   leader?: string;
 }
 
@@ -60,7 +62,7 @@ export function readmit(
     await once(stream, "close");
   };
   http.on(path, (stream) => {
-    // The same error also rejects the code that reads the stream, so it is ignored here.
+    // Stream errors can be ignored here, because reading the stream fails with the same error.
     stream.on("error", () => {});
     respond(stream).catch(() => stream.destroy());
   });

@@ -1,6 +1,6 @@
-// Rejoins the cluster during the start of a node with corrupt data. The old data is moved aside only after the leader
-// has accepted the node, and is deleted only when the node votes again. Until then, its archive supplies the records
-// that are damaged in the leader's copy.
+// Makes a node with corrupt data rejoin its cluster during startup. The old data is moved to a separate directory only
+// after the leader has accepted the node, and is deleted only when the node is a voter again. Until then, the old
+// archive can supply records that turn out to be damaged in the leader's copy.
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { sleepOrAbort } from "@corvo/protocol";
@@ -23,7 +23,10 @@ const periodMs = 60 * 60_000;
 const timesMax = 2;
 const pauseMsFirst = 100;
 const pauseMsMax = 2000;
-/** While the node waits for the leader, an unchanged reason for the wait is logged again after this time. */
+/**
+ * While the node waits to rejoin, it logs the reason for the wait. If the reason stays the same, the message is
+ * repeated at this interval.
+ */
 const sameReasonMs = 60_000;
 
 /** Matches the directories in which old data is kept until the node votes again. */
@@ -39,8 +42,9 @@ class RejoinRejected extends Error {
 }
 
 /**
- * Waits until the leader accepts this node under a new ID, and only then moves the data aside, because without a leader
- * it may be the last copy. Rejects with RejoinRejected if an operator has to decide.
+ * Asks the leader to accept this node under a new Raft ID, and then moves the damaged data to a separate directory. The
+ * data is not touched before the leader accepts, because in a cluster without a leader it may be the last copy. Rejects
+ * with `RejoinRejected` if the node cannot rejoin without an operator's help.
  */
 export async function rejoinCluster(
   known: ClusterFile & { rejoin: Rejoin },
@@ -101,7 +105,10 @@ async function waitUntilAccepted(
   }
 }
 
-/** Sends the request to one node after another until it reaches the leader, and follows the followers' hints to it. */
+/**
+ * Sends the rejoin request to one node after another until the leader responds. If a follower responds with the
+ * leader's address, that address is tried too.
+ */
 async function askAll(http: PeerHttp, others: readonly string[], request: RejoinRequest): Promise<RejoinResponse> {
   const targets = [...others];
   let best: RejoinResponse = { accepted: false, reason: "no other node is responding" };
@@ -132,7 +139,10 @@ export async function formerDataIn(dataDir: string): Promise<string[]> {
   return (await readdir(dataDir)).filter((name) => formerData.test(name)).map((name) => resolve(dataDir, name));
 }
 
-/** Deletes the data from before a rejoin. Call it when this node votes again. */
+/**
+ * Deletes the damaged data that this node kept while it was rejoining the cluster. Call it once the node is a voter
+ * again.
+ */
 export async function deleteFormerData(dataDir: string, nowMs: number, log: Log): Promise<void> {
   for (const path of await formerDataIn(dataDir)) {
     await rm(path, { recursive: true, force: true });

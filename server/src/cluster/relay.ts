@@ -1,7 +1,7 @@
 // Sends a command from any node to the leader of its shard. Clients' requests never need this, because they are
-// forwarded as whole HTTP requests. It is for the few commands that a node creates itself for a shard that another node
-// may lead: audit records, the last use of keys, the shard of a new namespace, imports, and redeliveries of server-wide
-// webhooks.
+// forwarded as whole HTTP requests. It is for the few commands that a node creates itself, for a shard that another
+// node may lead. These commands write audit records, record when a key was last used, assign a new namespace to a
+// shard, import data, and redeliver server-wide webhooks.
 import type { ServerHttp2Stream } from "node:http2";
 import { buffer } from "node:stream/consumers";
 import { deserialize, serialize } from "node:v8";
@@ -23,7 +23,8 @@ interface Request {
 }
 
 /**
- * Executes commands on a shard's leader, whether that is this node or another one, and serves those that peers relay.
+ * Executes commands on a shard's leader, whether that is this node or another node. It also handles the commands that
+ * other nodes send to this node for execution.
  */
 export class CommandRelay {
   /** `membership` is undefined on a node that cannot have peers. */
@@ -32,7 +33,7 @@ export class CommandRelay {
     private readonly membership: Pick<Membership, "clock" | "http" | "hasPeers" | "leader" | "whenLeader"> | undefined,
   ) {
     membership?.http.on(path, (stream) => {
-      // The same error also rejects the code that reads the stream, so it is ignored here.
+      // Stream errors can be ignored here, because reading the stream fails with the same error.
       stream.on("error", () => {});
       this.serve(stream).catch(() => stream.destroy());
     });

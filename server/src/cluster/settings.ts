@@ -1,5 +1,5 @@
-// Combines and compares the flags of a cluster's nodes. Each node's flags are part of the replicated state, so they count
-// while that node is down, and every leader comes to the same result.
+// Combines and compares the command-line flags of a cluster's nodes. Each node's flags are stored in the replicated
+// state. They therefore still apply while that node is down, and every leader computes the same effective settings.
 import type { Engine } from "@corvo/engine";
 import { limits } from "@corvo/protocol";
 import type { ServerOptions } from "../config/options.js";
@@ -15,7 +15,8 @@ export interface SettingsDeps {
 }
 
 /**
- * Returns the flags of all nodes, as every shard has recorded them, because this node's replica of one shard can lag.
+ * Returns the flags of all nodes. They are read from every shard, because this node's replica of any one shard can be
+ * out of date. A node can therefore appear more than once.
  */
 function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: SharedFlags][] {
   const others = shards.flatMap(
@@ -27,12 +28,12 @@ function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: 
 
 /**
  * Combines the nodes' flags that control deletion, and returns the effective values in milliseconds and bytes. A job is
- * deleted only when the flags of all nodes allow it, and is then erased within the shortest time that any node asks
- * for. A change of leader therefore affects neither.
+ * deleted only when the flags of all nodes allow it. Its data is then erased from the disk within the shortest
+ * `--erase-within` of any node. The result is thus the same whichever node is the leader.
  *
- * Leaving out a flag never shortens a retention period. The last period is stored with the jobs, so it also survives a
- * restore. However, if the period for a job state was no longer than `--retention`, it follows that flag, even if the
- * flag is lowered at the same time.
+ * Omitting a flag never shortens a retention period, because the previous period still applies. That period is stored
+ * with the jobs, so it also survives a restore. There is one exception: if a job state's previous period was no longer
+ * than `--retention`, that state uses the current `--retention`, even if that flag has just been lowered.
  */
 export function deletionSettings(deps: SettingsDeps) {
   const all = flagsOfNodes(deps).map(([, flags]) => flags);
@@ -40,7 +41,8 @@ export function deletionSettings(deps: SettingsDeps) {
   const lastGeneralMs = Math.max(limits.retentionMsDefault, ...logged.map(({ generalMs }) => generalMs));
   const generalOf = (flags: SharedFlags): number => Number(flags.retention || lastGeneralMs);
   const longest = (state: "completed" | "dead" | "cancelled"): number => {
-    // A period that is longer than the general one must have come from that job state's own flag, so it is kept.
+    // A stored period that is longer than the stored `--retention` must have come from this job state's own flag, such
+    // as `--retention-dead`. That period still applies if the flag is now omitted.
     const lastMs = logged.map(({ generalMs, [`${state}Ms` as const]: ms }) => (ms > generalMs ? ms : 0));
     const periodOf = (flags: SharedFlags) =>
       Number(flags[`retention-${state}`] || Math.max(generalOf(flags), ...lastMs));
@@ -67,8 +69,8 @@ export interface SettingDifference {
 }
 
 /**
- * Returns the flags that differ between nodes, and the missing retention flags whose last value still applies. A node whose
- * version does not have a flag is left out for that flag.
+ * Returns the flags whose values differ between nodes. It also returns retention flags that are now omitted but whose
+ * previous value still applies. A node is left out of a flag's comparison if its version lacks that flag.
  */
 export function settingDifferences(deps: SettingsDeps): SettingDifference[] {
   const nodes = [...new Map(flagsOfNodes(deps))].sort(([a], [b]) => a.localeCompare(b));

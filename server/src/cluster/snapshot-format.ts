@@ -4,8 +4,8 @@ import type { OfferedSnapshot, SnapshotTransfer } from "@corvo/replica";
 import type { ArchiveItem, ArchivePlace } from "@corvo/storage";
 
 /**
- * The kinds of parts in a transfer, in their order. Each part starts with its kind (u8) and length (u32,
- * little-endian).
+ * A snapshot transfer is a sequence of parts, which are sent in the order of the kinds listed here. Each part starts
+ * with its kind (u8) and length (u32, little-endian).
  */
 const part = {
   /** The header is JSON with the snapshot's metadata and the Raft message that announces the snapshot. */
@@ -43,7 +43,7 @@ interface CopyHead {
   frame: string;
 }
 
-/** Encodes a snapshot transfer as a sequence of buffers. Each but the last has at least 256 KiB. */
+/** Encodes a snapshot transfer as a sequence of buffers. Every buffer except the last has at least 256 KiB. */
 export async function* encodeSnapshot({ transfer, frame }: OfferedSnapshot): AsyncGenerator<Buffer> {
   let group: Uint8Array[] = [];
   let size = 0;
@@ -68,7 +68,9 @@ async function* partsOf({ meta, records, chunks }: SnapshotTransfer, frame: Uint
   yield [start(part.end, 0)];
 }
 
-/** Encodes the content of a range of the archive, for another node's repair. */
+/**
+ * Encodes the items in one range of an archive segment, so that another node can repair its damaged copy of that range.
+ */
 export async function* encodeItems(batches: AsyncIterable<ArchiveItem[]>): AsyncGenerator<Buffer> {
   for await (const items of batches) yield Buffer.concat(items.flatMap(itemPart));
   yield start(part.end, 0);
@@ -127,8 +129,9 @@ function start(kind: number, length: number): Buffer {
 }
 
 /**
- * Decodes a snapshot transfer while it arrives. The caller must read all records before the chunks. Reading throws
- * `InvalidSnapshot` if the stream ends too early, and calls `received` after the last chunk.
+ * Decodes a snapshot transfer while it arrives. The caller must iterate over all of `transfer.records` before
+ * `transfer.chunks`. The iteration throws `InvalidSnapshot` if the stream ends too early. `received` is called after
+ * the last chunk.
  */
 export async function decodeSnapshot(
   stream: AsyncIterable<Uint8Array>,

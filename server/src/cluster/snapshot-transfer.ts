@@ -1,7 +1,7 @@
 // Transfers a snapshot and the archive from the leader to a follower that needs entries which the log no longer
-// contains. It takes one HTTP/2 request: the follower responds with the end of its archive, the leader sends what is
-// missing, and the follower says whether it has installed the snapshot. A short request before it lets the leader
-// calculate how much disk space the follower needs.
+// contains. The transfer is one bidirectional HTTP/2 request: the follower reports the position at which its archive
+// ends, the leader sends the missing data, and the follower says whether it has installed the snapshot. The leader
+// first asks for that position in a separate request, to calculate how much disk space the follower needs.
 import { once } from "node:events";
 import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { pipeline } from "node:stream/promises";
@@ -19,8 +19,8 @@ const path = "/peer/copy";
 const endPath = "/peer/archive-end";
 const endHeader = "corvo-archive-end";
 /**
- * These two headers give the sizes of the leader's snapshot and of the archive records that the follower lacks, in
- * bytes.
+ * `snapshotHeader` gives the size in bytes of the leader's snapshot. `archiveHeader` gives the size in bytes of the
+ * archive records that the follower lacks.
  */
 const snapshotHeader = "corvo-snapshot-bytes";
 const archiveHeader = "corvo-archive-bytes";
@@ -38,11 +38,11 @@ export class SnapshotTransfers {
   private receives = false;
   /** Why this node cannot receive a snapshot now. It is undefined if there is enough disk space. */
   noRoom: string | undefined;
-  /** The number of snapshots that other nodes have installed from this node. */
+  /** The number of snapshots that this node has sent and that the receiving node has installed. */
   sent = 0;
   /**
-   * The bytes of the incoming transfer that have arrived, and its estimated size. It is undefined until a transfer
-   * begins.
+   * How many bytes of the incoming snapshot transfer have arrived, and the transfer's estimated total size. It is
+   * undefined until a transfer begins.
    */
   progress: { copiedBytes: number; totalBytes: number } | undefined;
 
@@ -60,9 +60,10 @@ export class SnapshotTransfers {
   }
 
   /**
-   * Starts accepting snapshots. `received` is called when all bytes have arrived. `replaced` is called afterwards, even
-   * after a failure, because the replica applies no more entries and must be reopened. If the disk has no room, the
-   * replica keeps running and the leader retries.
+   * Starts accepting snapshots from the leader. `received` is called when all bytes of a snapshot have arrived.
+   * `replaced` is called when the transfer ends, even if it failed, because the replica stops applying entries for a
+   * transfer and must be reopened. If the disk has no room for the snapshot, neither callback is called, the replica
+   * keeps running, and the leader retries.
    */
   accept(received: () => void, replaced: () => void): void {
     this.http.on(endPath, (stream) => {
@@ -75,8 +76,8 @@ export class SnapshotTransfers {
       stream.on("error", () => {});
       if (this.receives) return stream.respond({ ":status": 409 }, { endStream: true });
       this.receives = true;
-      // Expired segments do not count as free space, because this node can drop them only after installing the
-      // snapshot.
+      // Expired archive segments do not count as free space, because this node can delete them only after it has
+      // installed the snapshot.
       const totalBytes = Number(headers[snapshotHeader] ?? 0) + Number(headers[archiveHeader] ?? 0);
       const receiving = this.hasRoom(totalBytes + spareBytes).then((hasRoom) => {
         if (hasRoom) return this.receive(stream, totalBytes, received).finally(replaced);

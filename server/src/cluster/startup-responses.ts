@@ -1,5 +1,5 @@
-// Responds on the HTTP port while a node is still joining its cluster or copying its data, which can take long.
-// Supervisors must not restart the node meanwhile, and clients must use another one.
+// Responds on the HTTP port while a node is still joining its cluster or copying its data, which can take a long time.
+// The responses tell process supervisors not to restart the node, and tell clients to use another node.
 
 import {
   Listener,
@@ -17,7 +17,10 @@ import { beginEventStream, isOutputEventSource } from "../util/event-source.js";
 import type { Log } from "../util/log.js";
 
 const retryAfterMs = 1000;
-/** How long this listener's last responses may take to finish after the real listener has taken over the port. */
+/**
+ * When the server's main listener takes over the port, the temporary startup listener gets this long to finish its
+ * remaining responses.
+ */
 const graceMs = 1000;
 const metricsPaths = ["/metrics", "/api/v1/metrics"];
 /** Matches the path of an RPC method, such as `/package.Service/Method`. */
@@ -70,7 +73,8 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
     });
     closeAfter(req, res);
     if (isOutputEventSource(req)) {
-      // The empty stream reveals nothing, and a page of another origin must be able to read it in order to reconnect.
+      // A browser's `EventSource` gets an empty event stream, so that it reconnects. Pages from other origins must be
+      // able to read that stream too. Allowing every origin is safe, because the stream has no data.
       res.setHeader("access-control-allow-origin", "*");
       beginEventStream(res).end();
     } else respondWithError(req, res, rpcPath.test(pathOf(req)), error);
@@ -106,7 +110,8 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
 const pathOf = ({ url = "" }: NodeRequest): string => url.split("?", 1)[0];
 
 /**
- * Closes an HTTP/1.1 connection after the response, so that the next request reaches the real listener or another node.
+ * Closes an HTTP/1.1 connection after the response, so that the client's next request reaches another node, or this
+ * node's main listener once the startup has finished.
  */
 function closeAfter(req: NodeRequest, res: NodeResponse): void {
   if (req.httpVersionMajor === 1) res.setHeader("connection", "close");

@@ -1,11 +1,15 @@
-// Estimates how long this node's disk needs for a sync, so that nodes can compare their disks. A sync is timed on the
-// main thread, so it also looks slow when that thread is too busy to notice its end. That delay must not be mistaken
-// for a slow disk, because the leader is always the busiest node and its successor would be just as busy.
+// Estimates how long this node's disk needs for a sync, so that nodes can compare their disks. Syncs are timed on the
+// main thread, so a sync also looks slow when that thread is too busy to notice that it has finished. That delay must
+// not be mistaken for a slow disk. The leader is always the busiest node, so transferring leadership would only move
+// the delay to the next leader.
 
 import { monitorEventLoopDelay, performance } from "node:perf_hooks";
 import type { LogCounters } from "@corvo/storage";
 
-/** A disk is judged by this many samples. One sample is taken for each second in which a sync has finished. */
+/**
+ * The disk's speed is estimated from this many recent samples. One sample is taken for each second in which a sync has
+ * finished.
+ */
 const samplesKept = 8;
 const delayResolutionMs = 50;
 /** The main thread notices the end of a sync within two turns of its event loop. The third turn is a safety margin. */
@@ -13,8 +17,8 @@ const turnsPerSync = 3;
 
 export interface MainThread {
   /**
-   * Measures the time since the previous call. It returns the fraction of that time in which the thread was idle, and
-   * the longest time that an event may have had to wait for the thread.
+   * Reports how busy the main thread has been since the previous call. `idleShare` is the fraction of that time in
+   * which the thread was idle. `longestDelayMs` is the longest time that an event may have waited for the thread.
    */
   measure(): { idleShare: number; longestDelayMs: number };
   stop?(): void;
@@ -38,8 +42,9 @@ export class SyncSpeed {
     const { idleShare, longestDelayMs } = this.mainThread.measure();
     if (syncs === this.before.syncs) return;
     const meanMs = (syncMsSum - this.before.syncMsSum) / (syncs - this.before.syncs);
-    // The time of the disk alone is estimated in two ways. The second also works for a thread that is never idle, as
-    // long as the turns of its event loop are short.
+    // The sync time without the main thread's delays is estimated in two ways, and the larger result is used. The first
+    // scales the time by the thread's idle share. The second subtracts the event loop's delays, which also works for a
+    // thread that is never idle, as long as each turn of its event loop is short.
     const diskMs = Math.max(meanMs * idleShare, meanMs - turnsPerSync * longestDelayMs);
     this.samples = [...this.samples, { meanMs, diskMs }].slice(-samplesKept);
     this.before = { syncs, syncMsSum };
@@ -52,9 +57,9 @@ export class SyncSpeed {
   }
 
   /**
-   * The time that the disk itself needed for a sync in its best recent second, or 0 if there have been too few syncs.
-   * It rises later than `typicalMs` and falls earlier, so no node stands out when all disks slow down or recover
-   * together.
+   * The lowest recent sync time, without the main thread's delays, or 0 if there are too few samples. The leader
+   * compares this value with the other nodes' `typicalMs`. A minimum rises later and falls earlier than a median, so
+   * the leader does not look slower than the others when all disks slow down or recover together.
    */
   get leastMs(): number {
     return this.samples.length < samplesKept ? 0 : Math.min(...this.samples.map(({ diskMs }) => diskMs));

@@ -15,9 +15,9 @@ export function whenDrained(stream: Writable): Promise<void> {
 }
 
 /**
- * Writes a chunk, and resolves when it has been flushed or the stream has closed. Use it when a client chooses the size
- * of the chunks. Ordinary back pressure counts only bytes, so thousands of tiny chunks could queue up and use memory
- * that no limit counts.
+ * Writes a chunk, and resolves when it has been flushed or the stream has closed. Use it when a client controls the
+ * size of the chunks. Ordinary back pressure counts only payload bytes, so thousands of tiny chunks could queue up, and
+ * their overhead would not count towards any memory limit.
  */
 export function written(stream: Writable, part: Uint8Array): Promise<void> {
   return new Promise((resolve) => {

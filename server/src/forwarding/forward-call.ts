@@ -30,20 +30,20 @@ import type { RetryableRequest } from "./retryable.js";
 /** The pause between two attempts, because the other nodes may not know yet that the leader is gone. */
 const pauseMs = 25;
 /**
- * The most attempts that may end with an unknown outcome, in case the request itself breaks the connection to the
- * leader.
+ * A request is not retried once this many of its attempts have ended with an unknown outcome. The limit exists because
+ * the request itself may be what breaks the connection to the leader.
  */
 const lossesMax = 10;
 /** A body above this size is read only after its caller has been authenticated. */
 const shortBodyBytesMax = transportLimits.anonymousMessageBytesMax;
 /**
- * This is twice the message limit, to allow for gRPC's framing and for JSON's overhead. The leader enforces the exact
- * limit.
+ * The largest request body that this node forwards. It is twice the message size limit, to allow for gRPC's framing and
+ * for JSON's overhead. The leader enforces the exact limit.
  */
 const bodyBytesMax = 2 * transportLimits.messageBytesMax;
 /**
- * All waiting calls learn of a new leader at the same moment. They continue in time slices, so that they do not delay
- * Raft.
+ * After an election, all requests that were waiting for a leader wake up at the same moment. This scheduler resumes
+ * them in short time slices, so that they do not block the event loop and delay Raft's messages.
  */
 const turns = new SharedTurns();
 
@@ -60,8 +60,8 @@ export interface ForwardedCall {
   /** Whether the response tells the client where the leader is. */
   namesLeader?: boolean;
   /**
-   * Returns the shard to use for the next attempt, because this node may learn only later where the namespace is
-   * stored.
+   * Returns the `Cluster` of the shard to which the next attempt is sent. The shard can change between attempts,
+   * because this node may not know at first which shard stores the caller's namespace.
    */
   reroute?: () => Cluster;
 }
@@ -131,9 +131,10 @@ async function askLeaders(
     const response = await askLeader(cluster.http, leader.peerAddress, left, body, gone);
     if (gone.aborted) return;
     if (typeof response === "object") {
-      // The leader can reject a request like this before it looks up the request ID, so the error says nothing about
-      // the earlier attempt that was lost. Passing it on would tell the client that nothing has happened, and the
-      // client could then send its jobs again with a new ID.
+      // An earlier attempt ended with an unknown outcome, and now the leader has rejected the retry. The leader may
+      // have done so before looking up the request ID, so the error does not show whether the earlier attempt was
+      // executed. Passing the error on would tell the client that nothing has happened, and the client could then
+      // create duplicate jobs by sending them again with a new request ID.
       if (losses > 0 && (isNotAdmitted(response) || isRejectedFrame(req, response))) {
         count("unknown");
         throw outcomeUnknown();
@@ -157,7 +158,8 @@ async function askLeaders(
 }
 
 /**
- * Reports whether the leader rejected a `StreamLifecycle` frame. Such errors are in the body of a successful response.
+ * Reports whether the leader rejected a `StreamLifecycle` frame. This requires decoding the body, because the leader
+ * returns such errors in a response with a successful HTTP status.
  */
 function isRejectedFrame({ url }: NodeRequest, response: LeaderResponse): boolean {
   if (!url?.startsWith(methodPath(WorkerService.method.streamLifecycle)) || !isSuccess(response)) return false;

@@ -6,7 +6,10 @@ import { leadsHeader } from "../cluster/ask-leader.js";
 
 /** This request header tells the leader the address of the client. */
 export const clientHeader = "corvo-client";
-/** This response header tells the forwarding node the names under which limits count the caller. */
+/**
+ * With this response header, the leader tells the forwarding node who the caller is. The value lists the names under
+ * which the caller's usage counts towards per-client limits.
+ */
 export const knownHeader = "corvo-known";
 
 /** Tells a client the URL of the node that leads the shard of its namespace, so that it can call that node directly. */
@@ -49,9 +52,9 @@ export function requestHeaders(request: NodeRequest, response: NodeResponse): Ou
 }
 
 /**
- * Converts a Host header into a valid HTTP/2 authority. HTTP/1.1 allows any host or none, but HTTP/2 resets such a
- * request, which would look like a lost leader. A missing host becomes `localhost`, which is how protected mode treats
- * it.
+ * Converts a `Host` header into a valid HTTP/2 `:authority`. HTTP/1.1 tolerates an invalid or missing host, but HTTP/2
+ * resets such a request, which would look as if the leader had failed. A missing host becomes `localhost`, because the
+ * leader's check for local clients treats the two alike.
  */
 function authorityOf(host = "localhost"): string {
   return host.replace(/[^\w.:[\]~%!$&'()*+,;=@-]|^$/g, "!");
@@ -75,8 +78,9 @@ const timeoutHeaders = [
 const timeoutMsMax = 100_000_000;
 
 /**
- * Drops the headers that are not forwarded, and trims the others. Node.js joins a repeated HTTP/1.1 header with an
- * empty value into `a, `, and HTTP/2 would drop that as invalid because of the trailing space (RFC 9113 §8.2.1).
+ * Drops the headers that are not forwarded, and removes trailing white space from the other values. HTTP/2 drops a
+ * header with a trailing space as invalid (RFC 9113 §8.2.1). Node.js can produce such a value: it joins a repeated
+ * HTTP/1.1 header with the values `a` and an empty string into `a, `.
  */
 export function withoutConnection(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   const kept = Object.entries(headers).filter(([name]) => !name.startsWith(":") && !connectionHeaders.has(name));

@@ -23,7 +23,8 @@ export async function relayResponse(
   const status = isGrpc ? takeStatus(head) : undefined;
   if (rest === undefined && !isGrpc) head["content-length"] ??= parts.reduce((sum, { length }) => sum + length, 0);
   res.writeHead(Number(headers[":status"]), head);
-  // The chunks are removed from `parts`, because no limit would count their memory once they have been sent.
+  // `splice` empties `parts` so that the chunks can be garbage collected. Once they have been sent, they no longer
+  // count towards any memory limit.
   for (const part of parts.splice(0)) res.write(part);
   if (rest !== undefined) setBodySource(response, rest);
   if (rest !== undefined && !(await pump(rest, res)) && !isGrpc) return abortResponse(response);
@@ -35,8 +36,8 @@ export async function relayResponse(
 }
 
 /**
- * Removes the gRPC status from the headers, where a response without messages has it. Clients expect it in the
- * trailers.
+ * Removes the gRPC status fields from the headers and returns them. The leader puts them in the headers if its response
+ * has no messages, but clients expect them in the trailers.
  */
 function takeStatus(head: OutgoingHttpHeaders): OutgoingHttpHeaders {
   const taken: OutgoingHttpHeaders = {};

@@ -28,14 +28,15 @@ const leaderPaths = /^\/api\/v1\/(events|bulk\/[^/]+\/progress|admin\/restore)$/
 const proxyStreamHeader = "x-corvo-proxy-stream";
 
 /**
- * Says which node can serve a request. Any node serves an `own` request. A `copy` request is a backup or an export,
- * which any node serves once it has caught up. A `read` needs the current state, and only the leader can serve a
- * `write`.
+ * Says which node can serve a request. An `own` request is served by whichever node receives it. A `copy` request is a
+ * backup or an export, which any node serves once it has caught up with the leader. A `read` needs the current state,
+ * and only the leader can serve a `write`.
  */
 export type Kind = "own" | "copy" | "read" | "write";
 
 /**
- * Finds the method that a request calls, and derives from it where the request is served and whether it can be retried.
+ * Finds the RPC method that a request calls. The method determines which node serves the request, and whether the
+ * request can be retried.
  */
 export class ForwardRules {
   readonly #methods: ReadonlyMap<string, DescMethod>;
@@ -99,7 +100,10 @@ export class ForwardRules {
   }
 }
 
-/** Reports whether a request has one message and one response. A single frame of a worker's stream is such a call. */
+/**
+ * Reports whether a request consists of one message with one response. That is true of unary methods, and of a
+ * `StreamLifecycle` request that carries a single frame.
+ */
 export function isOneCall(method: DescMethod, header: IncomingRequest["header"]): boolean {
   return (
     method.methodKind === "unary" ||

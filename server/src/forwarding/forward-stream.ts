@@ -63,7 +63,8 @@ async function send(req: NodeRequest, stream: ClientHttp2Stream): Promise<void> 
 
 const leaderGone = (): RpcError => rejected("NOT_LEADER", "The leader has changed. Try again.", { retryAfterMs: 100 });
 /**
- * Unlike `NOT_LEADER`, this error does not promise that the request had no effect. Clients still reconnect after it.
+ * Returns the error for a request whose connection to the leader broke. Unlike `NOT_LEADER`, this error does not
+ * promise that the request had no effect. Clients reconnect after either error.
  */
 export const connectionLost = (): RpcError =>
   rejected(

@@ -35,16 +35,19 @@ import { forwardStream } from "./forward-stream.js";
 const leaderWaitMs = 10_000;
 /** A read may be served from this node's possibly stale state if no leader is found within this time. */
 const readWaitMs = 500;
-/** The pause before a failed confirmation is retried. */
+/** The pause before this node tries again to confirm with a majority that its state is current. */
 const pauseMs = 25;
 const staleHeader = "Corvo-Stale";
 /**
- * Clients that would not notice `Corvo-Stale`, such as the SDKs, send this header to make their reads wait for a
- * leader.
+ * A client sends this request header to make its reads wait for a leader instead of returning stale data. It is for
+ * clients that do not check the `Corvo-Stale` response header, such as the SDKs.
  */
 const noStaleHeader = "x-corvo-no-stale-reads";
 const allowStaleHeader = "x-corvo-allow-stale";
-/** This header is added to the request for a backup, to tell its handler that the node could not catch up. */
+/**
+ * This node adds this header to a backup or export request if it could not catch up with the leader, so that the
+ * handler knows that the data may be stale.
+ */
 export const staleCopyHeader = "corvo-stale-copy";
 /**
  * How long to wait before checking a rejected credential again, so that a new key or permission can reach this node.
@@ -53,12 +56,16 @@ const newKeyMs = 1_000;
 const anonymousCaller = { anonymous: true };
 
 /**
- * Routes the requests of one shard. The listener first asks `isHere`, which never waits, and then `decide` if
- * necessary. If that resolves to false, it calls `forward`.
+ * Routes the requests of one shard. The HTTP listener first calls `isHere`, a synchronous check for whether this node
+ * can serve a request right away. If not, the listener awaits `decide`. If `decide` resolves to false, the listener
+ * calls `forward` to send the request to the leader.
  */
 export class Forwarding implements Placement {
   readonly #rounds: ReadRounds;
-  /** Lets requests wait for a new leader's first lease, which takes one round trip to a majority. */
+  /**
+   * Lets requests wait until a newly elected leader holds its leader lease. Getting the lease takes one round trip to a
+   * majority of the nodes.
+   */
   readonly #lease: SharedPoll;
 
   constructor(
@@ -136,8 +143,9 @@ export class Forwarding implements Placement {
   }
 
   /**
-   * Decides where a read is served: here once a majority has confirmed this node, or here as a stale read, or on the
-   * leader.
+   * Decides where a read is served, and resolves with true for this node or false for the leader. This node serves the
+   * read if it is the leader and a majority confirms that. If no leader is found in time, this node may also serve it
+   * as a stale read. All other reads are forwarded.
    */
   async #decideRead(request: IncomingRequest): Promise<boolean> {
     const { cluster } = this;
@@ -185,8 +193,9 @@ export class Forwarding implements Placement {
   };
 
   /**
-   * Authenticates a forwarded request locally, because the leader may take a minute to respond. Until the caller is
-   * known, its connection counts as anonymous and could be evicted.
+   * Authenticates a request on this node while the request is being forwarded. The leader authenticates it too, but may
+   * take a minute to respond. Until the caller is known, the connection counts as anonymous, and this node could close
+   * it to make room for other connections.
    */
   async #recognize(req: NodeRequest, method: DescMethod): Promise<Principal | RpcError> {
     const asked = this.shared.authenticate(headerOf(req), methodPath(method), peerOf(req));
@@ -196,9 +205,10 @@ export class Forwarding implements Placement {
   }
 
   /**
-   * Returns the caller of a large request, and throws if it may not send one. Returns undefined if this node may not
-   * know the key yet. `known` is the result of an earlier authentication, which has already counted toward the rate
-   * limit.
+   * Authenticates the caller of a large request, and throws if that caller may not send large requests. Returns
+   * undefined if authentication fails while this node's state is too old to be sure that the key is invalid. `known` is
+   * the result of an earlier authentication of this request, which is reused so that the request does not count towards
+   * the rate limit twice.
    */
   async #admit(
     req: NodeRequest,

@@ -1,11 +1,11 @@
 // Decides which node serves a request in a cluster with several shards. It finds the caller's namespace from the
-// headers, and leaves the rest to the `Forwarding` of that namespace's shard. The node that serves the request
-// authenticates it again, so nothing here grants access.
+// headers, and delegates to the `Forwarding` object of the shard that stores that namespace. The node that serves the
+// request authenticates it again, so nothing here grants access.
 //
-// This node's replica of shard 0 may not have a new key, role or namespace yet, so the node catches up with shard 0
-// before it gives up on a caller. A request that it would still reject goes to the leader of shard 0, which responds
-// with the error. If the request was already forwarded by another node, this node rejects it itself, because the other
-// node would only send it again.
+// Shard 0 stores the keys, roles and namespaces, and this node's replica of it may lack the newest ones. If this node
+// does not recognize a caller, it therefore catches up with shard 0 and tries again. If the caller is still unknown,
+// the request goes to the leader of shard 0, which responds with the error. The exception is a request that another
+// node has forwarded: this node rejects it directly, because sending it back would only make the other node retry.
 
 import type { DescMethod } from "@bufbuild/protobuf";
 import {
@@ -109,8 +109,9 @@ export class ShardPlacement implements Placement {
   }
 
   /**
-   * Identifies the caller, and waits until its namespace has a shard if the method needs one. Returns `rejected` if the
-   * credential is invalid, or undefined if it seems invalid but this node could not catch up with shard 0.
+   * Identifies the caller. If the method needs a shard and the caller's namespace has none, this also waits until a
+   * shard is assigned. Returns `rejected` if the credential is invalid. Returns undefined if the credential is unknown
+   * but may be new, because this node could not catch up with shard 0, which stores the keys.
    */
   private async findCaller(
     request: IncomingRequest,
@@ -134,8 +135,8 @@ export class ShardPlacement implements Placement {
 }
 
 /**
- * Returns the RPC path by which access rules are found, even for a REST request. HTTP event streams keep their own
- * path.
+ * Returns the path under which a request's access rules are looked up. That is the RPC method's path, even for a REST
+ * request. A request without an RPC method, such as an HTTP event stream, uses its own path.
  */
 function pathOf({ path }: RequestHead, method: DescMethod | undefined): string {
   return method === undefined ? path : methodPath(method);

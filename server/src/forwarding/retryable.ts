@@ -57,8 +57,8 @@ export function retryable(
 }
 
 /**
- * Reports whether a heartbeat may contain usage or streamed text, which a retry would add twice. It also returns true if
- * the request cannot be parsed.
+ * Reports whether a heartbeat may contain `usage` or `stream_delta`. The server adds these to the job's earlier values,
+ * so a retry could add them twice. It also returns true if the request cannot be parsed.
  */
 function mayAccumulate(message: Uint8Array, isJson: boolean): boolean {
   if (isJson) {
@@ -88,8 +88,8 @@ function idInMessage(message: Uint8Array, { number }: DescField): Identified {
     const reader = new BinaryReader(message);
     for (let fields = 1; reader.pos < reader.len; fields++) {
       const [found, wire] = reader.tag();
-      // Parsing blocks the event loop, so the number of fields is limited. A group is not parsed, because it could hide
-      // any number.
+      // Parsing blocks the event loop, so it gives up after `limits.valuesMax` fields. It also gives up at a protobuf
+      // group, which could contain any number of nested fields.
       if (fields > limits.valuesMax || wire === WireType.StartGroup) return "unknown";
       if (found === number) return wire === WireType.LengthDelimited && reader.uint32() > 0 ? "given" : "unknown";
       reader.skip(wire, found);

@@ -1,5 +1,5 @@
-// Starts the scrub and the repair of a shard's archive, and tells operators what they find: in the log, and through
-// `archiveStatus` in the cluster status, the metrics and `corvo doctor`.
+// Starts the background check for corruption (the scrub) in a shard's archive, and the repair of damaged records. The
+// results are logged, and `archiveStatus` provides them to the cluster status, the metrics and `corvo doctor`.
 import { create } from "@bufbuild/protobuf";
 import { type ArchiveStatus, ArchiveStatusSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { formatJobId } from "@corvo/protocol";
@@ -22,12 +22,16 @@ const searchMsMax = 5000;
 const requester = { client: "archive repair", isGone: () => false };
 
 /**
- * Connects one shard's archive repair to the other nodes and the search index, and logs the damage with its job IDs.
+ * Runs the repair of one shard's archive. It fetches intact records from other nodes, looks up the affected jobs in the
+ * search index, and logs the damage with the IDs of those jobs.
  */
 export class ArchiveHealth {
   /** The IDs of damaged jobs, by sequence number. For a finished job, only the search index still knows the full ID. */
   private readonly ids = new Map<number, string>();
-  /** The damaged jobs whose lookup has failed, for example because the search index was still starting. */
+  /**
+   * The sequence numbers of damaged jobs whose IDs could not be looked up, for example because the search index was
+   * still starting.
+   */
   private readonly unnamed = new Set<number>();
 
   constructor(
@@ -55,24 +59,35 @@ export class ArchiveHealth {
     );
   }
 
-  /** Returns a damaged job's ID, with zeros in place of its creation time if that is unknown. */
+  /**
+   * Returns the ID of the damaged job with this sequence number. A job ID also encodes the job's creation time, and
+   * that part is zero if the time is unknown.
+   */
   idOf(seq: number): string {
     return this.opened.replica.engine.idOfUnfinished(seq) ?? this.ids.get(seq) ?? formatJobId(0, seq);
   }
 
-  /** Repeats the lookups that have failed, so that a later status has those IDs. */
+  /**
+   * Retries the failed lookups of damaged jobs' IDs in the background, so that a later cluster status can list them.
+   */
   retryLookups(): void {
     const seqs = [...this.unnamed];
     this.unnamed.clear();
     if (seqs.length > 0) detach("looking up damaged jobs", this.nameJobs(seqs));
   }
 
-  /** Resolves when the IDs of the lost jobs have been looked up, so that the status after a backup can name them. */
+  /**
+   * Looks up the IDs of the jobs whose records are damaged beyond repair. A backup waits for this before it ends, so
+   * that the cluster status can list those jobs right afterwards.
+   */
   async whenNamed(): Promise<void> {
     await this.nameJobs([...this.opened.repair.damage.values()].flatMap(({ jobs, isLost }) => (isLost ? jobs : [])));
   }
 
-  /** Returns a function that logs the damaged records which one backup or export leaves out, once for each segment. */
+  /**
+   * Returns a callback for one backup or export to call whenever it skips a damaged range. The callback logs one
+   * warning for each affected archive segment.
+   */
   omissionLogger(): (range: DamagedRange) => void {
     let lastSegment = 0;
     return ({ segment, offset, what }) => {

@@ -60,7 +60,8 @@ function archiveUsage({ archive, replica }: Shard): Pick<DiskUsage, "unfinished"
   const { unfinishedBytes, finishedBytes } = replica.engine.archiveUsage;
   const liveBytes = unfinishedBytes + finishedBytes;
   const reclaimable = Math.max(0, sumOver(archive.segments(), (number) => archive.storedBytes(number)) - liveBytes);
-  // Indexes and partly used blocks take up the rest of the files. They are attributed to the jobs in proportion.
+  // Indexes and partly used blocks take up the rest of the archive's files. This overhead is split between unfinished
+  // and finished jobs in proportion to their sizes.
   const scale = liveBytes === 0 ? 0 : Math.max(1, (archive.bytes - reclaimable) / liveBytes);
   return { unfinished: Math.round(scale * unfinishedBytes), finished: Math.round(scale * finishedBytes), reclaimable };
 }
@@ -78,8 +79,8 @@ async function measureFiles(dataDir: string, { stores }: Shard): Promise<FileUsa
 }
 
 /**
- * Returns the disk space of the files directly in a directory. It checks them one by one, to leave the thread pool to
- * the log.
+ * Returns the disk space in bytes of the files in a directory, without its subdirectories. It checks one file at a
+ * time, so that the Node.js thread pool stays free for writes to the Raft log.
  */
 async function allocatedIn(directory: string): Promise<number> {
   let bytes = 0;

@@ -10,7 +10,8 @@ import { ReadRounds } from "../cluster/read-rounds.js";
 /** Within this time, a change in shard 0 takes effect on every node that is still serving requests. */
 export const lagMsMax = 5000;
 /**
- * The lease is a second shorter than `lagMsMax`, because open calls are checked for revoked keys only once a second.
+ * Each time this node catches up with shard 0, its replica counts as current for `leaseMs`. That is a second less than
+ * `lagMsMax`, because requests in progress are checked for revoked keys only once a second.
  */
 const leaseTimes = { leaseMs: lagMsMax - 1000, renewMs: 500 };
 const catchUpMsMax = 500;
@@ -27,7 +28,10 @@ export class FirstShardCopy {
     this.applied();
   }
 
-  /** Starts or stops the regular checks, which only a node with peers needs. Call it after each entry of shard 0. */
+  /**
+   * Call this after each log entry that shard 0 applies. It starts the regular catch-up with that shard's leader if
+   * this node has peers, and stops it otherwise.
+   */
   applied(): void {
     this.lease.follow(this.membership.hasPeers);
   }
@@ -52,8 +56,8 @@ export class FirstShardCopy {
 }
 
 /**
- * The `Cluster` of a shard other than 0. A node serves as this shard's leader only while its replica of shard 0 is
- * current.
+ * Implements `Cluster` for every shard except shard 0. A node acts as the leader of such a shard only while its replica
+ * of shard 0 is current, because it needs the API keys in shard 0 to authenticate callers.
  */
 export class DependentCluster implements Cluster {
   constructor(
@@ -86,7 +90,8 @@ export class DependentCluster implements Cluster {
   }
 
   /**
-   * Whether this shard has a leader, so that its data can change, while this node may be missing changes to API keys.
+   * Whether this node may have missed changes to API keys while this shard still has a leader. The node must not serve
+   * stale reads then, because a revoked key could read data that was written after its revocation.
    */
   get hasOutdatedKeys(): boolean {
     return this.own.leader !== undefined && !this.first.isCurrent;

@@ -41,8 +41,9 @@ export async function findClusters(
 }
 
 /**
- * Gives a shard without data the cluster file of another shard. Either this node has just joined through shard 0, or
- * the shard has lost its data, which `findCluster` then notices.
+ * Creates the cluster file of a shard that has neither data nor a cluster file, by adapting another shard's file. This
+ * happens when this node has just joined the cluster through shard 0. It also happens when the shard has lost its data,
+ * which `findCluster` then detects.
  */
 async function deriveClusterFile(options: ServerOptions, shard: number): Promise<void> {
   const dirOf = (one: number): string => optionsOfShard(options, one).dataDir;

@@ -1,5 +1,5 @@
-// Decides which shard serves a method. Shard 0 serves the methods that concern the whole server, and the shard of the
-// caller's namespace serves all others. A new method belongs to the namespace unless it is listed here.
+// Decides which shard serves an RPC method. Shard 0 serves the methods that concern the whole server, which are listed
+// here. Every other method, including any new one, is served by the shard that stores the caller's namespace.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -20,14 +20,18 @@ const serverMethods = new Set<DescMethod>([
   WorkerService.method.getServerInfo,
 ]);
 
-/** Reports whether shard 0 serves a method for the callers of all namespaces. */
+/**
+ * Reports whether a method concerns the whole server, and is therefore served by shard 0 whatever the caller's
+ * namespace is.
+ */
 export function belongsToServer(method: DescMethod): boolean {
   return serverMethods.has(method);
 }
 
 /**
- * Reports whether a call must first assign its namespace to a shard, if it has none yet. A unary read need not, because
- * a namespace without a shard is empty. A stream must, because it has to wait in the shard where the jobs will arrive.
+ * Reports whether the caller's namespace must be assigned to a shard before this method runs. A unary read needs no
+ * assignment, because a namespace without a shard has no data. A streaming read does need one, because it must listen
+ * on the shard where the namespace's jobs will be stored.
  */
 export function needsShard(method: DescMethod): boolean {
   const isSingleRead =

@@ -32,21 +32,24 @@ export class NamespaceShards {
   }
 
   /**
-   * Returns the shard that serves a caller. Shard 0 serves callers without a credential, and namespaces without a
-   * shard.
+   * Returns the number of the shard that serves a caller. That is shard 0 if the caller is not authenticated, or if its
+   * namespace has not been assigned to a shard yet.
    */
   shardOfCaller(principal: unknown): number {
     return principal instanceof Principal ? (this.shardOf(principal.namespace) ?? 0) : 0;
   }
 
-  /** Returns the names of the namespaces of each shard, sorted. */
+  /** Returns a sorted list of namespace names for each shard, indexed by shard number. */
   byShard(): string[][] {
     const names = this.shards.map((): string[] => []);
     for (const [name, shard] of this.shards[0].replica.engine.namespaceShards()) names[shard].push(name);
     return names.map((some) => some.sort());
   }
 
-  /** Waits until this node knows all keys and namespaces that were acknowledged before. Returns false if shard 0 has no leader. */
+  /**
+   * Waits until this node's replica of shard 0 has every API key and namespace that was created before this call.
+   * Returns false if shard 0 has no leader.
+   */
   async catchUp(isWanted?: () => boolean): Promise<boolean> {
     return this.firstCopy?.catchUp(isWanted) ?? true;
   }
@@ -66,8 +69,8 @@ export class NamespaceShards {
   }
 
   /**
-   * Passes on the result of an authentication once the caller's namespace has a shard. It waits only for a new
-   * namespace.
+   * Returns `who`, the result of an authentication, after making sure that the caller's namespace is assigned to a
+   * shard. If the namespace is new, this waits for the assignment, and resolves with an error if that fails.
    */
   withShard<T>(who: T | Promise<T>): T | Promise<T | RpcError> {
     if (who instanceof Promise) return who.then((settled) => this.withShard(settled));

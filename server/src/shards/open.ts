@@ -47,7 +47,8 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
     await all(opened.map((one) => one.close()));
   };
   try {
-    // Shard 0 is created first, and no shard writes an entry before all exist. Any other combination means lost data.
+    // Shard 0 is created first, and no shard writes a log entry until all shards exist. So data has been lost if shard
+    // 0 is empty while another shard is not, or if shard 0 has entries while another shard is empty.
     const isEmpty = opened.map((_, shard) => hasNothing(given, shard));
     if (isEmpty[0] && isEmpty.includes(false)) throw lost(0);
     await inShard(0, first.open({ cluster: clusterOptionsOf(0) }));
@@ -84,7 +85,10 @@ function logOfShard(log: Log, shard: number): Log {
   return logTo((level, message, facts) => log[level](message, { ...facts, shard }));
 }
 
-/** Reports whether a shard would be created empty, without getting its data from other nodes. */
+/**
+ * Reports whether a shard has neither local data nor a cluster to copy its data from, so that opening it would create
+ * an empty shard.
+ */
 function hasNothing({ options, cluster }: ShardsToOpen, shard: number): boolean {
   const { dataDir } = optionsOfShard(options, shard);
   if (cluster?.found[shard] !== undefined || existsSync(join(dataDir, "identity"))) return false;
@@ -101,7 +105,10 @@ const lost = (shard: number): Error =>
     "the directory is missing or empty, but other shards have data; put it back, or restore a backup",
   );
 
-/** Like `Promise.all`, but waits until all promises have settled before it rejects with the first one's error. */
+/**
+ * Like `Promise.all`, but waits until all promises have settled. If any has failed, it then rejects with the error of
+ * the first failed promise in the list.
+ */
 async function all<T>(work: readonly Promise<T>[]): Promise<T[]> {
   await Promise.allSettled(work);
   return Promise.all(work);
@@ -204,12 +211,15 @@ class ShardOpener {
     return closers.add(new Shard(stores, opened, view, membership, { options, log }));
   }
 
-  /** Makes the shard follow the engine level of the first shard. */
+  /**
+   * Makes this shard follow the engine level (the version of the state machine's behavior) of shard 0, which the
+   * function `level` returns.
+   */
   follow(level: () => number): void {
     this.firstLevel = level;
   }
 
-  /** Responds to pending commands, seals the log, and closes everything that was opened. */
+  /** Responds to pending commands, marks the log as cleanly closed, and closes everything that was opened. */
   close(): Promise<void> {
     return this.closers.close().catch((cause) => {
       if (!this.membership?.recovery.hasStopped) throw cause;

@@ -17,7 +17,10 @@ import { archiveRunbook } from "./archive-health.js";
 
 let compiledCore: Promise<WebAssembly.Module> | undefined;
 
-/** Compiles the Raft core, once per process. This takes as long as opening the stores, so both run at the same time. */
+/**
+ * Compiles the WebAssembly module with the Raft implementation, once per process. This takes about as long as opening
+ * the data files, so the server does both concurrently.
+ */
 export function compileCore(): Promise<WebAssembly.Module> {
   compiledCore ??= readFile(coreUrl).then((bytes) => WebAssembly.compile(bytes));
   return compiledCore;
@@ -79,8 +82,9 @@ export async function startReplica(
     },
     onDamagedSnapshot: (cause) =>
       log.warn("a snapshot is damaged; recovering from an older snapshot and the log", { error: cause.message }),
-    // A routine snapshot must not be what fills the disk. If the disk is already full, a snapshot may use all remaining
-    // space, because the log before it can then be deleted.
+    // A routine snapshot is written only if enough free space remains afterwards, so that it does not fill the disk. If
+    // the disk is already full, a snapshot may use all remaining space, because the log entries that it covers can then
+    // be deleted.
     hasRoomForSnapshot: async (bytes, total) =>
       stores.space.pressure !== "none" ||
       (await freeBytesOf(join(options.dataDir, "snapshots"))) - bytes >= Math.min(total, options.archiveReserveBytes),
@@ -97,7 +101,8 @@ export async function startReplica(
   });
   // The whole log is kept until the continuous backup has found out which entries the bucket already has.
   if (options.backup) opened.snapshotter.backedUpIndex = 0;
-  // Leases are paused until the server listens, because other shards and the search index may take long to open.
+  // Job leases do not expire until the server accepts connections. Workers cannot renew their leases before then, and
+  // the other shards and the search index may take a long time to open.
   opened.replica.pauses.isReachable = () => false;
   if (options.inspect) {
     const replayed = opened.replica.whenServing();

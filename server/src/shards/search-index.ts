@@ -14,8 +14,8 @@ const intervalMs = 100;
 const directoryOf = ({ dataDir }: ServerOptions): string => resolve(dataDir, "view");
 
 /**
- * Deletes the search index if disk space is short, so that the server has room to start, and reports whether space is
- * short. All shards share the disk, so only one of them passes `log` for the warning.
+ * Deletes the search index if disk space is short, so that the server has room to start. Returns true if space was
+ * short. All shards share the disk, so pass `log` for only one shard to avoid duplicate warnings.
  */
 export async function dropViewIfShort(options: ServerOptions, log?: Log): Promise<boolean> {
   if ((await spareBytes(options)) >= 0) return false;
@@ -33,7 +33,8 @@ export async function openView(
   isSuspended: boolean,
 ): Promise<View | undefined> {
   if (!options.readView) {
-    // An index that no longer follows the engine would keep the tags and errors of deleted jobs.
+    // Search is turned off, so any existing index is deleted. It would no longer be updated, and would keep the tags
+    // and errors of deleted jobs on disk.
     removeViews(directoryOf(options));
     return undefined;
   }
@@ -54,8 +55,8 @@ export async function openView(
 }
 
 /**
- * Reports whether this node's history includes an entry. An entry before the start of the log counts as included,
- * because only committed entries are deleted from the log.
+ * Reports whether this node's Raft log has, or once had, the entry with this index and term. An index before the start
+ * of the log counts as a match, because only committed entries are removed from the start.
  */
 async function hasEntry(log: LogStore, index: number, term: number): Promise<boolean> {
   try {
@@ -71,13 +72,13 @@ export const indexDeletedMessage =
   "deleted the search index to free disk space; searches will fail until there is enough space to rebuild it";
 
 /**
- * Returns the free disk space minus the space that the shards need for their reserves. It is negative if space is
- * short.
+ * Returns the free disk space in bytes, minus the space that the shards reserve for recovering from a full disk. The
+ * result is negative if space is short.
  */
 export async function spareBytes(options: ServerOptions): Promise<number> {
   const { dataDir, shards, logSegmentBytes, archiveReserveBytes } = options;
-  // Errors count as enough space: a directory that does not exist yet has no index, and `/healthz` reports an
-  // unreadable one.
+  // If the free space cannot be measured, it is assumed to be enough. Either the directory does not exist yet and has
+  // no search index to delete, or it is unreadable, which `/healthz` reports.
   const freeBytes = await freeBytesOf(dataDir).catch(() => Number.POSITIVE_INFINITY);
   return freeBytes - 1.5 * shards * Math.max(logSegmentBytes, archiveReserveBytes);
 }

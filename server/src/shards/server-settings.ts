@@ -27,8 +27,9 @@ export class ServerSettings {
   }
 
   /**
-   * Proposes the current settings to the shards that lack them. Call it after each entry of any shard. A new leader
-   * starts serving when it applies an entry, so its copy gets into the log before any client's command.
+   * Proposes the current server-wide settings to each shard that this node leads and whose copy is outdated. Call it
+   * after any shard has applied a log entry. A new leader starts serving at the moment it applies an entry, so this
+   * call puts the settings in its log ahead of any client's command.
    */
   applied(): void {
     for (const shard of this.others) this.update(shard);

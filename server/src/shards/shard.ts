@@ -47,7 +47,10 @@ export interface ShardFacts {
   log: Pick<LogCounters, "syncMsCounts" | "syncMsSum" | "entries" | "bytes">;
 }
 
-/** Bundles the parts of a running shard, and starts its background work: compaction, repair and the disk reserve. */
+/**
+ * Holds the components of a running shard, and starts its background tasks: compacting and repairing the archive, and
+ * keeping some disk space reserved for when the disk is full.
+ */
 export class Shard {
   readonly replica: OpenedReplica["replica"];
   readonly raft: OpenedReplica["raft"];
@@ -62,13 +65,13 @@ export class Shard {
   /** The shard's logger, which adds the shard's number to each line if there are several shards. */
   readonly log: Log;
   /**
-   * While this is true, the shard does not renew its disk reserve, so that a snapshot or a compaction can use the
-   * space.
+   * When the disk is full, the shard releases its reserved disk space so that a snapshot or a compaction can use it.
+   * While this flag is true, the shard does not reserve that space again.
    */
   isRefillPaused = false;
   /**
-   * Removes text that other records quote from deleted jobs. It is set once all shards are open, and erasure waits
-   * until then.
+   * Removes the text that events, webhook deliveries and audit records have copied from jobs that are now deleted. This
+   * callback is set once all shards are open. Until then, the leader postpones erasing deleted jobs from the disk.
    */
   eraseQuotes: (() => Promise<void>) | undefined;
   private readonly stopRefilling: () => void;
@@ -145,8 +148,8 @@ export class Shard {
   }
 
   /**
-   * Starts this shard's part of a backup. Unless a snapshot is being written, the backup has the state of this moment.
-   * `onOmitted` is called for each damaged range of the archive that the backup lacks.
+   * Starts this shard's part of a backup. The backup captures the state at the time of this call, unless a snapshot is
+   * being written at that time. `onOmitted` is called for each damaged range of the archive that the backup skips.
    */
   beginBackup(made: Parameters<typeof writeBackup>[1], onOmitted?: () => void): Backup {
     const { snapshots, identity } = this.stores;
@@ -161,7 +164,8 @@ export class Shard {
     };
     const pieces = writeBackup({ ...source, random: nodeRandom, onDamaged }, made);
     let first: ReturnType<typeof pieces.next> | undefined = pieces.next();
-    // An error is thrown by the first call of `next`, and must not count as unhandled until then.
+    // If reading the first piece fails, the caller gets the error from its first call to `next`. This empty handler
+    // prevents an unhandled rejection until then.
     first.catch(() => {});
     return {
       omitsRepairable: () => omitsRepairable,

@@ -1,6 +1,6 @@
 // Spreads the shard leaders evenly over the healthy nodes, because the leader does most of a shard's work. Only the
-// leader of shard 0 decides, so there is one move at a time. Shard 0 itself is never moved, so that
-// `corvo cluster transfer` has a lasting effect.
+// leader of shard 0 starts these leadership transfers, so they happen one at a time. The leadership of shard 0 itself
+// is never moved, so that balancing does not undo an operator's `corvo cluster transfer`.
 import { type Clock, repeat } from "@corvo/protocol";
 import { type GroupFacts, groupFacts } from "../cluster/group-facts.js";
 import type { Membership } from "../cluster/membership.js";
@@ -11,7 +11,8 @@ import { detach } from "../util/uncaught.js";
 
 const checkMs = 1000;
 /**
- * A leader is moved only after this many checks in a row have called for a move, so that a brief problem moves nothing.
+ * A shard's leadership is transferred only after this many checks in a row have found a reason to do so, so that a
+ * brief problem causes no transfer.
  */
 const checksInRow = 3;
 /** Calls wait during a transfer of leadership, so a failed transfer is not retried sooner than this. */
@@ -45,8 +46,9 @@ export function spreadLeaders(memberships: readonly Membership[], log: Log, cloc
 }
 
 /**
- * Returns the next move, or undefined if all leaders are healthy and no node leads at least two shards more than
- * another. Nothing moves while a shard is electing a leader.
+ * Chooses the next shard whose leadership should move, and the node that should take over. Returns undefined if all
+ * leaders are healthy and the numbers of shards that the nodes lead differ by at most one. It also returns undefined
+ * while any shard has no leader.
  */
 export function nextMove(groups: readonly Pick<GroupFacts, "leader" | "nodes">[]): Move | undefined {
   const leaders = groups.flatMap(({ leader }) => leader ?? []);

@@ -30,7 +30,7 @@ export async function openStoresOfShard(
   }
 }
 
-/** Seals the log and closes all files. */
+/** Marks the log as cleanly closed, and closes all of the shard's files. */
 export async function closeStores(stores: Storage): Promise<void> {
   failpoint("stop-before-seal");
   await stores.close();

@@ -1,6 +1,7 @@
-// Keeps the healthy shards of a node voting while one corrupt shard waits for its leader to readmit it. Another node
-// may be waiting in the same way for a different shard. Each Raft group would then need the other node's vote, and the
-// cluster would deadlock. The shards that are opened here only vote, and serve no clients.
+// Lets a node's healthy shards take part in Raft elections while one corrupt shard waits for its leader to let it
+// rejoin. Without this, the cluster could deadlock: two nodes could each be waiting for the leader of a different
+// shard, and neither leader could be elected without the other node's vote. The shards that are opened here only vote,
+// and serve no clients.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { repeat } from "@corvo/protocol";
@@ -14,7 +15,10 @@ import { detach } from "../util/uncaught.js";
 import { compileCore, startReplica } from "./replica.js";
 import { openStoresOfShard } from "./stores.js";
 
-/** The other shards start voting after this time. The leader usually readmits a node sooner. */
+/**
+ * If a corrupt shard is still waiting to rejoin after this time, the node's other shards are opened so that they can
+ * vote. The leader usually accepts a rejoin sooner.
+ */
 const patienceMs = 3000;
 const handOverMs = 1000;
 
@@ -29,8 +33,9 @@ interface Waiting {
 }
 
 /**
- * Waits for `finding`, which may be a shard's rejoin. If that takes long, the other shards are opened so that they can
- * vote.
+ * Waits for `finding`, the lookup of one shard's cluster file, which includes rejoining the cluster if that shard is
+ * corrupt. If the rejoin takes longer than `patienceMs`, the other shards are opened meanwhile so that they can vote in
+ * elections.
  */
 export async function voteDuringRepair<T>(finding: Promise<T>, waiting: Waiting): Promise<T> {
   const voters = new Closers();
