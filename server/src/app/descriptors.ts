@@ -13,9 +13,9 @@ const reserveOfProcess = 1024;
  */
 const reserveOfShard = 768;
 /**
- * Each kind of socket that `socketsPerUseMax` limits, such as those for webhooks, may use this fraction of all
- * descriptors. Even if the reserves do not fit and clients get a quarter of the descriptors, more than half are then
- * left for files.
+ * The fraction of all file descriptors that each kind of socket limited by `socketsPerUseMax` (webhook sockets, for
+ * example) may use. It is small enough to leave more than half of the descriptors for files, even when the open file
+ * limit is so low that clients get only their minimum of a quarter.
  */
 const shareOfUse = 1 / 16;
 /** `socketsPerUseMax` is never lowered below this, because other nodes open several connections at the same time. */
@@ -27,7 +27,8 @@ export function descriptorsMax(limitsFile = "/proc/self/limits"): number | undef
     const found = /^Max open files +(\d+)/m.exec(readFileSync(limitsFile, "latin1"));
     return found === null ? undefined : Number(found[1]);
   } catch {
-    // Only Linux has the file. Node's diagnostic report is slower, and must not look up the names of open sockets.
+    // Only Linux has `/proc/self/limits`. Elsewhere, the limit comes from Node's slower diagnostic report.
+    // `excludeNetwork` stops the report from looking up the host name of every open socket.
     Object.assign(process.report, { excludeNetwork: true });
     const { userLimits } = process.report.getReport() as {
       userLimits?: { open_files?: { soft: number | "unlimited" } };

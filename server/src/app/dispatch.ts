@@ -14,8 +14,8 @@ export function dispatchByNamespace(ofShards: readonly Route[][], namespaces: Na
       const who = call.principal;
       if (!(who instanceof Principal)) return route.handler;
       const shard = namespaces.shardOf(who.namespace);
-      // Authentication has normally assigned the namespace to a shard. Falling back to shard 0 could store a job where
-      // it would never be found.
+      // Normally, authentication has already assigned the namespace to a shard. If it has not, the call fails, because
+      // a job that was stored in shard 0 as a fallback might never be found again.
       if (shard === undefined && mustHaveShard) throw noShardYet(who.namespace);
       if (!isOfServer) call.principal = confined(who);
       return ofShards[shard ?? 0][at].handler;
@@ -24,7 +24,10 @@ export function dispatchByNamespace(ofShards: readonly Route[][], namespaces: Na
   });
 }
 
-/** Makes a handler that passes each call to the handler of the same kind that `choose` returns. */
+/**
+ * Returns a handler that calls `choose` for each call, and forwards the call to the chosen handler. That handler must
+ * be of the given `kind`.
+ */
 function delegate(kind: Handler["kind"], choose: (call: Call) => Handler): Handler {
   const chosen = <Kind>(call: Call) => choose(call) as Extract<Handler, { kind: Kind }>;
   switch (kind) {

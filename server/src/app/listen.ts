@@ -50,11 +50,11 @@ import type { Wiring } from "./wiring.js";
 
 /** Some clients send a list of jobs to the route for a single job. Such a request is handled as a batch enqueue. */
 const enqueueLists = [{ template: "/api/v1/enqueue", listField: "jobs", by: "/api/v1/enqueue/batch" }];
-/** The fields that existing clients send although they have no effect. */
+/** Request fields that existing clients send, and that the REST API accepts even though they have no effect. */
 const redundantFields = [
   // The server already knows the worker from the lease.
   { template: "/api/v1/heartbeat", field: "worker_id" },
-  // Clients of Corvo 0.3 send back the settings that they have read.
+  // Corvo 0.3 clients read the settings and send them all back, including the read-only `updated_at`.
   { template: "/api/v1/settings/sso", field: "updated_at" },
 ];
 const expiryIntervalMs = 1000;
@@ -62,7 +62,10 @@ const expiryIntervalMs = 1000;
 /** A server that is accepting requests on its ports. */
 export interface Listening extends Closable {
   readonly address: AddressInfo;
-  /** The addresses of the ports for codeQ's streams, keyed by the names under which they are logged. */
+  /**
+   * The addresses of the extra ports that serve the codeQ-compatible streaming API. Each key is the port's field name
+   * in the "server ready" log line.
+   */
   readonly streamAddresses: ReadonlyMap<string, AddressInfo>;
   /** Returns why `/readyz` fails, or undefined if the node is ready. */
   whyNotReady(): string | undefined;

@@ -1,5 +1,5 @@
-// Starts everything that follows the applied log entries: metrics, traces, webhook deliveries and notifications of
-// subscribers.
+// Starts the components that react to applied Raft log entries: metrics, traces, webhook deliveries and notifications
+// to subscribers.
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { isOther } from "@corvo/engine";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";

@@ -1,5 +1,5 @@
-// Restarts the server inside the running process, after a restore or a snapshot from the leader. The port stays open,
-// and new connections wait until the next server takes it over.
+// Restarts the server inside the running process, after it has restored a backup or received a snapshot from the
+// leader. The port stays open, and new connections wait until the restarted server takes over the port.
 import { sleep, systemClock } from "@corvo/protocol";
 import type { Port } from "@corvo/transport";
 
@@ -19,7 +19,10 @@ export class Restart {
   /** Takes the port away from the listener. Returns undefined if the server is stopping. */
   release: () => Port | undefined = () => undefined;
 
-  /** Requests the restart, once the new data is ready. A restore should send its response when this resolves. */
+  /**
+   * Requests the restart. Call it once the new data is ready. A restore request should send its response when the
+   * returned promise resolves.
+   */
   readonly request = async (): Promise<void> => {
     const port = this.release();
     if (port === undefined) return;

@@ -114,8 +114,8 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
   const interceptors = [
     audit(rpc.guard),
     ...tracing,
-    // This must precede every interceptor that waits, because a decoded request can use much more memory than was
-    // counted for it.
+    // `fieldLimits` must run before any interceptor that waits. A decoded request can use much more memory than was
+    // counted against the memory budget, so an oversized request must be rejected before it is held.
     fieldLimits(rpc),
     tokenSignals,
     logIndex(rpc),

@@ -55,19 +55,22 @@ import { type Wiring, wire } from "./wiring.js";
 export interface RunningServer {
   readonly address: AddressInfo;
   /**
-   * Stops the server cleanly. It rejects new calls, gives running calls a limited time to finish, and seals the log.
+   * Stops the server cleanly. The server rejects new calls, gives running calls a limited time to finish, and closes
+   * its Raft log.
    */
   stop(): Promise<void>;
   /** Resolves with the cause if the server fails fatally. */
   readonly failed: Promise<unknown>;
   /**
-   * Resolves when the server must restart with new data, after a restore or a copy from the leader. The caller must
-   * stop this server and start another one with the given port. New connections wait in the meantime.
+   * Resolves when the server must restart with new data, because it has restored a backup or received a snapshot from
+   * the leader. The caller must stop this server and start a new server on the resolved port. New connections wait in
+   * the meantime.
    */
   readonly restart: Promise<Port>;
   /**
-   * Resolves when the log, the search index, bulk tasks, event streams, audit records and webhooks have caught up with all requests
-   * that have had a response. It does not wait for work that is due later, such as the retry of a webhook.
+   * Resolves when all background work caused by completed requests has finished. That covers the Raft log, the search
+   * index, bulk tasks, event streams, audit records and webhooks. It does not wait for work that is due later, such as
+   * a webhook retry.
    */
   idle(): Promise<void>;
   /**
@@ -81,16 +84,18 @@ export interface RunningServer {
 /** Options that `corvo dev` sets in addition to the server's flags. */
 export interface RunOptions {
   /**
-   * Called with the server's URL when it is first ready, and not again after a restart. `past` belongs to `rewindMs`.
+   * Called with the server's URL when the server first becomes ready, and not again after a restart. `past` is the
+   * rewound clock, which is only passed if `rewindMs` is set.
    */
   ready?: (url: string, past?: Pick<RewoundClock, "isInPast" | "nowMs" | "moveTo" | "catchUp">) => void;
-  /** Called after SIGTERM or SIGINT, before the server rejects anything. */
+  /** Called after SIGTERM or SIGINT, before the server starts to reject requests. */
   stopping?: () => void;
   /** Makes time stand still until DevService.AdvanceClock moves it. */
   virtualClock?: boolean;
   /**
-   * Starts the log time this many milliseconds in the past. `ready` receives the clock and must call `catchUp`. It receives
-   * no clock if the server has a virtual clock or several shards, because each shard needs its own.
+   * Starts the clock that timestamps log entries this many milliseconds in the past. The `ready` callback receives that
+   * clock, and must call its `catchUp` method to return to the present. This option has no effect if the server has a
+   * virtual clock or several shards, because each shard would need its own rewound clock.
    */
   rewindMs?: number;
 }
@@ -169,9 +174,9 @@ function exitIfStuck({ clock, shutdownTimeoutMs }: ServerOptions, log: Log): () 
 }
 
 /**
- * Starts a server, and resolves when it accepts requests. `given` is the port of the previous server in this process.
- * `signal` aborts the attempts to join a cluster. `damaged` says that the previous attempt found corrupt data, which
- * other nodes can replace.
+ * Starts a server, and resolves when it accepts requests. After a restart, `given` is the port that the previous server
+ * in this process left open. `signal` aborts the attempts to join a cluster. `damaged` is true if the previous attempt
+ * to start found corrupt data, which this node can replace with a copy from other nodes.
  */
 export async function startServer(
   options: ServerOptions,
@@ -190,7 +195,7 @@ export async function startServer(
   const restart = new Restart();
   let port = given;
   try {
-    // The lock comes first, because another server may be restoring a backup in this directory.
+    // The data directory is locked before it is read, because another server may be restoring a backup into it.
     closers.add({ close: await lockDirectory(options.dataDir) });
     const health = options.healthBind && closers.add(await openHealthPort(options.healthBind, options, log));
     const core = compileCore();
@@ -293,8 +298,8 @@ function nextSignal(): Promise<NodeJS.Signals> {
 }
 
 /**
- * Rejects the data of another version, and then activates a restored backup if there is one. Call it before any file of the
- * data directory is read.
+ * Throws if the data directory was written by an incompatible version of Corvo. Otherwise, if a restored backup is
+ * waiting in the staging folder, swaps it in for the old data. Call this before reading any file in the data directory.
  */
 async function checkAndActivate({ dataDir, levels }: ServerOptions, log: Log): Promise<void> {
   for (const directory of [dataDir, join(dataDir, staging, "data")])
@@ -344,7 +349,7 @@ class FatalFailure {
   };
 }
 
-/** Starts the periodic tasks that record when keys were last used and that warn operators. */
+/** Starts two periodic tasks: recording when each API key was last used, and warning operators about problems. */
 function startTimers({ node, ofShards }: Wiring): Closable {
   const services = ofShards.map((shard) => shard.services);
   const [{ options, clock, guard, shard: first }] = services;

@@ -40,7 +40,8 @@ export function startFailure(cause: Error, options: Pick<ServerOptions, "dataDir
       message: cause.message,
       hint: `check this machine's disk and memory, then move ${options.dataDir} away and start the node with --join`,
     };
-  // The system loader's error is recognized by its text, because it loses its code when it comes from another thread.
+  // A failure to load a native library is recognized by its message, because an error loses its `code` when it is
+  // passed from another thread.
   if (cause.message.includes("failed to map segment from shared object"))
     return {
       message: `cannot load a native library: ${cause.message}`,

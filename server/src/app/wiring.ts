@@ -1,5 +1,5 @@
-// Creates the long-lived objects of a server and hands each folder the ones that it has declared in its `deps.ts`. This is
-// the only place that knows them all, and nothing outside app/ imports it.
+// Creates a server's long-lived objects, and gives each module the dependencies that it declares in its `deps.ts`. This
+// is the only file that knows all of these objects, and nothing outside app/ imports it.
 
 import { Scope } from "@corvo/transport";
 import type { LiveDeps } from "../api/live/deps.js";
@@ -50,7 +50,7 @@ import { spreadLeaders } from "../shards/spread.js";
 import type { Log } from "../util/log.js";
 import { RecentTimes } from "../util/recent-times.js";
 
-/** The dependencies of the folders that exist once in a server. */
+/** Holds the dependencies of all of a server's modules. Those that exist once per shard are in `ofShards`. */
 export interface Wiring {
   readonly node: NodeDeps;
   readonly backup: BackupDeps;
@@ -61,7 +61,7 @@ export interface Wiring {
   close(): void;
 }
 
-/** The dependencies of the folders that work within one shard. */
+/** Holds the dependencies of the modules that handle requests for one shard. */
 export interface ShardWiring {
   readonly rpc: RpcDeps;
   readonly native: NativeDeps;
@@ -74,7 +74,9 @@ export interface ShardWiring {
 }
 
 interface WiringOptions extends Pick<BackupDeps, "shards" | "options" | "log" | "restored"> {
-  /** Replaces what the node knows about its cluster. Tests of forwarding use it to choose the leader. */
+  /**
+   * Overrides the node's view of its cluster. Tests of request forwarding use it to choose which node is the leader.
+   */
   cluster?: Cluster;
 }
 
@@ -101,9 +103,11 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   );
   const namespaces = new NamespaceShards(shards, firstCopy);
   const mayBeRevoked: GuardOptions["mayBeRevoked"] = (who, access) => {
-    // The admin password comes from a flag and is not stored in shard 0, so it cannot be revoked there.
+    // The admin password comes from a flag. Unlike an API key, it is not stored in shard 0, so no change in that shard
+    // can have revoked it.
     if (who.identity.credential === "password") return false;
-    // Backups, exports and metrics show the data of all shards, so every shard must be checked for them.
+    // Backups, exports and metrics expose data from all shards. For these calls, `hasOutdatedKeys` is checked on every
+    // shard, and not only on the caller's shard.
     const shown = access?.scope === Scope.cluster ? dependent : [dependent[namespaces.shardOfCaller(who)]];
     return shown.some((cluster) => cluster?.hasOutdatedKeys);
   };

@@ -13,7 +13,7 @@ import type { BackupDeps } from "./deps.js";
 /** The archive is streamed in pieces of at most this size. */
 const pieceBytesMax = 1024 * 1024;
 
-/** A backup that takes this long is logged, and again after each such period. */
+/** While a backup is running, a warning is logged each time this many milliseconds have passed. */
 const slowMs = 10 * 60_000;
 
 /**

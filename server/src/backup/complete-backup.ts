@@ -3,8 +3,9 @@
 import { BackupDamaged } from "@corvo/storage";
 
 /**
- * Streams the response of `GET /api/v1/admin/backup` without a format. Its first field, `archive`, contains the
- * complete state. Jobs and queues follow where Corvo 0.3 had them, but a restore reads only the archive.
+ * Streams the response to `GET /api/v1/admin/backup` when the request has no `format` parameter. The first JSON field,
+ * `archive`, contains the complete backup. The jobs and queues follow in the fields that Corvo 0.3 used, but a full
+ * restore reads only `archive`.
  */
 export async function* completeBackup(
   archive: AsyncGenerator<Uint8Array>,
@@ -53,7 +54,7 @@ export class ArchiveInJson {
       : undefined;
   }
 
-  /** Returns the bytes of the archive in the next part of the file. Throws `BackupDamaged`. */
+  /** Takes the next chunk of the JSON file, and yields the archive bytes that it contains. Throws `BackupDamaged`. */
   *read(part: Buffer): Iterable<Uint8Array> {
     for (let at = 0; at < part.length && !this.ended; ) {
       if (!this.inText) {

@@ -11,9 +11,9 @@ import { applyPendingRestore, lostAndFound, previousData, staging, writeSynced }
 import { openFresh } from "./restore-parts.js";
 
 /**
- * Runs at start: a data directory that contains only copied snapshots becomes that of a new cluster, restored from the
- * newest intact one. The new data are created beside the copies and replace them like a restored backup, so a crash
- * leaves either the copies or the new data.
+ * Runs at startup. If the data directory contains only snapshots that an operator has copied there, this restores the
+ * newest intact snapshot as a new cluster. The new data is built in the staging folder and then swapped in, so a crash
+ * leaves either the copied snapshots or the complete new data.
  */
 export async function restoreCopiedSnapshots(
   options: Pick<ServerOptions, "clock" | "dataDir" | "logBackend" | "shards">,

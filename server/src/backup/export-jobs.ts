@@ -22,18 +22,25 @@ import { SequenceSet } from "./sequence-set.js";
 
 const pieceBytes = 128 * 1024;
 const sliceJobs = 500;
-/** The export reads all jobs at most this many times while jobs that finish keep creating others. */
+/**
+ * The maximum number of passes that an export makes over all jobs. Another pass is needed when jobs finish during the
+ * export, because they may have created follow-up jobs.
+ */
 const roundsMax = 5;
 const archiveStart = { segment: 0, offset: 0 };
 const archived = new ArchivedJobReader();
 
 /**
  * Streams a namespace's jobs and queues in the format of Corvo 0.3, with the unfinished jobs first:
- * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`. The export is not a consistent snapshot. A
- * job that finishes or runs again meanwhile appears once, in one of its states. A job whose retention expires may be
- * missing, because a slow reader must not keep old files from being deleted. A job that finishes can create others,
- * such as the next step of a chain, in rows that have already been read, so all jobs are then read again. `meta` has
- * `"incomplete":true` if that keeps happening, or if damaged jobs were left out.
+ * `{"namespace","created_at","jobs":[…],"queues":[…],"meta":{"format":1}}`.
+ *
+ * The export is not a consistent snapshot. A job that changes state during the export appears once, in one of its
+ * states. A job whose retention period expires may be missing, because a slow reader must not keep old files from being
+ * deleted.
+ *
+ * A job that finishes can create new jobs, such as the next step of a chain, in rows that the export has already
+ * passed. The export then makes another pass over all jobs. `meta` has `"incomplete":true` if that still happens after
+ * `roundsMax` passes, or if damaged jobs were left out.
  */
 export async function* exportJobs(context: BackupDeps, asked: string, caller: Caller): AsyncGenerator<Uint8Array> {
   const namespace = asked || chosenNamespace(caller) || defaultNamespace;
@@ -41,8 +48,8 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
   if (who !== undefined && !who.overAll && namespace !== who.namespace)
     throw forbidden(`You only have access to the namespace ${who.namespace}.`);
   const owner = { flags: 0, namespace: namespace === defaultNamespace ? "" : namespace };
-  // Server-wide admins are exempt from the limit on exports, so that other callers cannot keep them from saving the
-  // data.
+  // Server-wide admins are exempt from the limit on concurrent exports, so that other callers' exports cannot prevent
+  // an admin from saving the data.
   const leave = who?.overAll ? undefined : context.open.exports.enter(caller);
   context.log.info("export started", { ...callerFacts(caller), namespace });
   const pause = async (): Promise<void> => {
@@ -101,7 +108,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
         );
         const workflows = new Set(slice.jobs.filter((job) => reads.usesWorkflow(job)));
         for (const job of slice.jobs) if (!workflows.has(job) && seen.add(job.seq)) add(job);
-        // The steps of one job can take many megabytes, so these jobs are read one at a time.
+        // A job's workflow steps can take many megabytes, so jobs with workflows are read one at a time.
         for (const { createdMs, seq } of workflows) {
           const job = await withWarmValues(
             shard,
@@ -119,8 +126,9 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       unread = reads.archiveEnd;
       for await (const { job, place } of archivedJobs(shard, from, reads, seen, pause, onDamaged)) {
         add(job);
-        // A job that finished during this round may have created others. After the first round, a job without relations
-        // must have been enqueued during the export, so its follow-up jobs need not be included.
+        // A job that finished during this round may have created follow-up jobs, so another round is needed. There is
+        // one exception: after the first round, a newly seen job with no chain, parent or batch must have been enqueued
+        // during the export, so its follow-up jobs need not be included.
         if (!isBefore(place, end) && (round === 0 || hasRelations(job))) isComplete = false;
         if (bytes > pieceBytes) yield take();
       }
@@ -148,8 +156,9 @@ const isBefore = (a: ArchivePlace, b: ArchivePlace): boolean => (a.segment - b.s
 const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.parentId !== "" || job.batchId !== "";
 
 /**
- * Yields the archived jobs from `start` on that are not in `seen`, and adds them to it. A record is outdated if its job
- * has been retried. The job is then unfinished or has a later record, which another pass looks for.
+ * Yields the finished jobs in the archive from position `start` onward, skipping those in `seen` and adding the rest to
+ * `seen`. If a job was retried after it was archived, its record is outdated. The function then yields the unfinished
+ * job instead, or makes another pass to find the job's newer record.
  */
 async function* archivedJobs(
   shard: Shard,
@@ -193,7 +202,8 @@ function jobText(job: JobRecord, reads: JobReads): string {
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
   const lineage = job.lineage && reads.exportLineage(job.lineage);
   const workflow = reads.exportWorkflow(job)?.workflow;
-  // A question is part of the workflow, and holds the job again after the import.
+  // If the job is held because it waits for the answer to a question, that hold is not exported as a hold reason. The
+  // question is exported with the workflow, which holds the job again after the import.
   const hold = job.holds.find(({ kind }) => kind !== HoldKind.QUESTION || workflow === undefined);
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,
@@ -240,8 +250,8 @@ function jobText(job: JobRecord, reads: JobReads): string {
 }
 
 /**
- * Returns the dependencies that a job still waits for. Returns undefined if it has none, or if it has finished and they
- * are no longer known.
+ * Returns the IDs of the dependencies that a job is still waiting for. Returns undefined if the job never had
+ * dependencies, or if it has finished, because that information is then no longer kept.
  */
 function unmetDependencies(job: JobRecord, reads: Pick<Reads, "stillWaits">): string[] | undefined {
   if (job.dependsOn.length === 0 || job.endedIndex !== 0) return undefined;

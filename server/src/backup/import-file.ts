@@ -3,12 +3,15 @@
 import { checkJson, jsonFaultText, limits } from "@corvo/protocol";
 import { invalidJson, JsonCursor, openBrace, openBracket, type RpcError, rejected, type Turn } from "@corvo/transport";
 
-/** This is enough for a quoted name of 255 bytes, even if all of them are escaped. */
+/**
+ * The default size limit for a parsed JSON value, in bytes. It fits a quoted name of 255 bytes, even if every byte is
+ * escaped.
+ */
 const shortBytesMax = 2 + 255 * 6;
 
 /**
- * Creates a cursor with a generous size limit. A `chain_config` is stored as it was written, so a single name or white
- * space can fill all of it.
+ * Creates a JSON cursor whose size limit is that of a whole `chain_config`. A `chain_config` is stored exactly as the
+ * client wrote it, so a single field name or run of white space can be that long.
  */
 const cursorOn = (text: Buffer): JsonCursor => new JsonCursor(text, limits.chainBytesMax);
 
@@ -101,7 +104,7 @@ export class FileValue {
   }
 }
 
-/** The fields of an object. A field with another type than the requested one counts as missing. */
+/** The fields of a JSON object in the imported file. The typed getters treat a field of the wrong type as missing. */
 export class JsonFields extends Map<string, FileValue> {
   /** Returns a field, or undefined if it is missing or null. */
   given(name: string): FileValue | undefined {

@@ -37,10 +37,14 @@ import { ImportRequests, ImportWarnings, type JobRequest, payloadLimits } from "
 const batchJobsMax = 500;
 const batchBytesMax = 1024 * 1024;
 /**
- * Limits the dependencies and chain steps in one log entry, because a few bytes of the file can describe many of them.
+ * Limits the total number of dependencies and chain steps in one log entry. The byte limit alone is not enough, because
+ * each of them can take only a few bytes in the file.
  */
 const batchPartsMax = 10_000;
-/** While an import waits for its rate limit, it checks its caller's access at intervals between these two bounds. */
+/**
+ * While an import is waiting for the caller's rate limit, it sleeps between `waitMsMin` and `waitMsMax` at a time, and
+ * rechecks the caller's access after each sleep.
+ */
 const waitMsMin = 20;
 const waitMsMax = 1000;
 const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
@@ -61,14 +65,16 @@ interface Imported {
   warnings: string[];
 }
 
-/** A queue or a pattern that is paused in the file. */
+/** The command that pauses a queue, or a pattern of queue names, that the imported file lists as paused. */
 interface Pause {
   verb: typeof Verb.PAUSE_QUEUE | typeof Verb.PAUSE_QUEUES;
   request: Uint8Array;
   field: string;
 }
 
-/** The jobs of one command, with their places in the file. */
+/**
+ * The jobs that are enqueued by one command. `fields` has each job's location in the imported file, such as `jobs[7]`.
+ */
 interface Batch {
   jobs: JobRequest[];
   fields: string[];
@@ -78,10 +84,11 @@ interface Batch {
 }
 
 /**
- * Enqueues every job of a JSON export as a pending job with a new ID. With `state`, it imports only the jobs that had
- * one of these states, and scheduled jobs keep their time. The file is read several times, one job at a time, so other
- * requests run in between and only the jobs' relations take extra memory. `onEnqueued` is called after each batch. A
- * batch stays enqueued even if a later one is rejected or the caller disconnects.
+ * Enqueues every job of a JSON export as a pending job with a new ID. If `query.state` is not empty, only jobs that
+ * were exported in one of those states are imported, and scheduled jobs keep their scheduled time. The file is parsed
+ * one job at a time in several passes, so other requests can run in between, and only the relations between jobs take
+ * extra memory. `onEnqueued` is called after each batch. A batch stays enqueued even if a later batch is rejected or
+ * the caller disconnects.
  */
 export async function importJobs(
   context: BackupDeps,
@@ -155,7 +162,10 @@ async function* pausesIn(file: JsonFields): AsyncGenerator<Pause> {
   }
 }
 
-/** Throws if the caller may not add jobs to the namespace now. Its key can change during a long import. */
+/**
+ * Throws if the caller is not currently allowed to add jobs to the namespace. The check is repeated, because the
+ * caller's API key can be changed or revoked during a long import.
+ */
 function checkAccess(context: BackupDeps, caller: Caller, namespace: string): void {
   assertCaller(context, caller, AdminService.method.importJobs);
   const who = caller.principal;
@@ -183,12 +193,15 @@ class Import {
     });
   }
 
-  /** Returns the namespace's shard. A namespace that has none yet is empty, so any shard can validate its jobs. */
+  /**
+   * Returns the shard that stores the namespace. A namespace that is not yet assigned to a shard is empty, so shard 0
+   * can validate its jobs as well as any other shard.
+   */
   private get shard(): Shard {
     return this.context.shards[this.context.namespaces.shardOf(this.namespace) ?? 0];
   }
 
-  /** Pauses a queue or a pattern, or only checks that it can. */
+  /** Pauses a queue or a pattern of queue names. With `isDryRun`, it only checks that the command would succeed. */
   async pause({ verb, request, field }: Pause, isDryRun: boolean): Promise<void> {
     assertCaller(this.context, this.caller, QueueService.method.pauseQueue);
     const valid = commandRule(verb).validate(request, { payloadBytesMax: 0, rest: false });
@@ -198,7 +211,10 @@ class Import {
     if (isRefusal(outcome)) throw toRpcError({ ...outcome, field, message: `${field}: ${outcome.message}` });
   }
 
-  /** The pauses come first, because a worker could otherwise fetch a job that was meant to wait. */
+  /**
+   * Applies the pauses, and then enqueues the jobs. The pauses come first, because a worker could otherwise fetch a job
+   * from a queue that should be paused.
+   */
   async enqueue(pauses: AsyncIterable<Pause>, onEnqueued: () => void): Promise<Imported> {
     const error = await this.context.namespaces.place(this.namespace);
     if (error !== undefined) throw error;
@@ -221,7 +237,7 @@ class Import {
     }, true);
   }
 
-  /** Passes one batch after another to `take`, which returns the number of new jobs in it. */
+  /** Groups the jobs into batches and passes each batch to `take`, which returns how many new jobs the batch added. */
   private async eachBatch(
     take: (batch: Batch, warnings: ImportWarnings) => Promise<number>,
     isLimited = false,
@@ -317,7 +333,10 @@ function inFile(refusal: Refusal, { fields }: Batch): Refusal {
   return { ...refusal, field: job + rest, message: `${job}: ${message}` };
 }
 
-/** A file without a format was written by hand or by Corvo 0.3, and has format 1. */
+/**
+ * Throws if this server cannot read the export's format version. A file without `meta.format` was written by hand or by
+ * Corvo 0.3, and is treated as version 1.
+ */
 function assertReadable(meta: JsonFields | undefined): void {
   try {
     assertFormat("export", meta?.number("format") || 1, "the export", meta?.string("server_version"));

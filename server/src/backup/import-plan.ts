@@ -13,9 +13,15 @@ import { planBytesMax } from "./shared.js";
 /** The estimated memory that each kind of object in a plan takes, in bytes and without its strings. */
 const bytesOf = { job: 320, name: 64, chain: 192, sequence: 176, ties: 400 };
 const onExitStep = -1;
-/** This is enough for the longest lineage, even if every character is escaped. */
+/**
+ * The size limit for a job's `lineage` field, in bytes. It fits the longest valid lineage, even if every character is
+ * escaped.
+ */
 const lineageBytesMax = 160 * 1024;
-/** A job with its workflow must fit into one command. */
+/**
+ * The size limit for an exported job that has a workflow, in bytes. The job and its workflow must fit into one enqueue
+ * command.
+ */
 const workflowJobBytesMax = limits.messageBytesMax - 64 * 1024;
 
 const jobFields = new Set([
@@ -33,7 +39,7 @@ const finishedStates = ["completed", "dead", "cancelled"];
 
 /** One job in the imported file, whose fields are parsed when they are needed. */
 export class FileJob {
-  /** A job that was written by hand without a state is pending. */
+  /** The job's state in the file. It defaults to `pending`, because a hand-written file may omit it. */
   readonly state: string;
 
   private constructor(
@@ -63,7 +69,10 @@ export class FileJob {
     return this.isFinished || this.hasStarted ? Number.NaN : this.fields.time("expire_at");
   }
 
-  /** Returns a text that is the same for all jobs of one sequence, or undefined if the job has no sequence. */
+  /**
+   * Returns a key that identifies the job's sequence (a group of jobs that must run in order), or undefined if the job
+   * is not in a sequence.
+   */
   async sequence(): Promise<string | undefined> {
     const flow = await this.fields.given("flow")?.fields(flowFields);
     const sequence = await flow?.given("sequence")?.fields(sequenceFields);
@@ -92,7 +101,7 @@ export class FileJob {
     }
   }
 
-  /** Whether the job is held only because it waits for an answer. */
+  /** Whether the job is held only because its workflow has asked a question and is waiting for the answer. */
   get awaitsAnswer(): boolean {
     const { fields } = this;
     return this.state === "held" && fields.given("workflow") !== undefined && fields.given("hold_reason") === undefined;
@@ -102,7 +111,10 @@ export class FileJob {
     return idsIn(this.config?.given("depends_on"));
   }
 
-  /** Returns the dependencies that the job still waited for, or undefined if the file does not say. */
+  /**
+   * Returns the IDs of the dependencies that the job was still waiting for when it was exported, or undefined if the
+   * file does not say.
+   */
   async unmetDependencies(): Promise<Set<string> | undefined> {
     const list = this.fields.given("unmet_dependencies");
     return list === undefined && !this.hasStarted ? undefined : new Set(await idsIn(list));
@@ -119,45 +131,68 @@ async function idsIn(list: FileValue | undefined): Promise<string[]> {
   return ids;
 }
 
-/** An imported job that refers to other jobs, is referred to by one, or belongs to a sequence. */
+/**
+ * The plan's record of an imported job that refers to other jobs, is referred to by another job, or belongs to a
+ * sequence.
+ */
 interface Related {
   readonly value: FileValue;
   readonly names: readonly string[];
-  /** The job is added after all jobs of lower levels, whose new IDs it needs. The level is -1 until it is known. */
+  /**
+   * Determines when the job is enqueued. Jobs are enqueued level by level, starting at 0, so that a job knows the new
+   * IDs of the jobs that it refers to. The level is -1 until it has been computed.
+   */
   level: number;
   newId?: string;
-  /** Orders the jobs of a sequence. It is 0 for a finished job and if the file does not say, so the file's order decides. */
+  /**
+   * The job's position in its sequence. It is 0 for a finished job, or if the file gives no position. Jobs with equal
+   * positions keep the order that they have in the file.
+   */
   position?: number;
   sequence?: Sequence;
 }
 
-/** The jobs of a sequence. They get their levels in order, and no job gets a lower level than the job before it. */
+/**
+ * The jobs of one sequence, which must run in order. To preserve that order, each job is assigned an import `level`
+ * that is at least as high as the level of the job before it.
+ */
 interface Sequence {
   readonly jobs: Related[];
-  /** How many of the jobs have a level. */
+  /** How many of `jobs`, counted from the start, have been assigned their import `level`. */
   planned: number;
 }
 
-/** Returns the job that needs a level before this job can get one: the next job of its sequence, or the job itself. */
+/**
+ * Returns the job whose import `level` must be computed next in order to reach `one`. If `one` is in a sequence, that
+ * is the sequence's first job without a level. Otherwise it is `one` itself.
+ */
 const nextToPlan = (one: Related): Related => one.sequence?.jobs[one.sequence.planned] ?? one;
 
 const byPosition = (a: Related, b: Related): number => (a.position ?? 0) - (b.position ?? 0);
 
 /** Decides which jobs of a file are imported and in which order, and maps their old IDs to the new ones. */
 export class ImportPlan {
-  /** The jobs that have relations, by their place in the file. */
+  /** The jobs that are related to other jobs, keyed by their location in the file, such as `jobs[7]`. */
   private readonly related = new Map<string, Related>();
   /**
-   * The jobs that others refer to, by their old ID. The values `completed` and `absent` stand for jobs that are not
-   * imported.
+   * The jobs that other jobs refer to, keyed by their ID in the file. If such a job is not imported, its value is
+   * `completed` if the file lists it as completed, and `absent` otherwise.
    */
   private readonly named = new Map<string, Related | "completed" | "absent">();
-  /** The newest job of each chain, by the chain's old ID. That job need not be imported itself. */
+  /**
+   * The job with the highest step number in each chain, keyed by the chain's ID in the file. That job may be one that
+   * the import skips.
+   */
   private readonly newest = new Map<string, { step: number; field: string }>();
   private readonly sequences = new Map<string, Sequence>();
-  /** The jobs that are left out because of another job, by their place in the file. */
+  /**
+   * The jobs that are skipped because they need another job that is not imported, keyed by their location in the file.
+   */
   private omissions = new Map<string, Omission>();
-  /** The jobs that turned out to be duplicates, or that belong to the workflow of a duplicate. */
+  /**
+   * The jobs that were planned but not enqueued, because they turned out to be duplicates of existing jobs, or belong
+   * to the workflow of such a duplicate.
+   */
   private readonly notAdded = new Set<Related>();
   private readonly nowMs: number;
   private hasWorkflows = false;
@@ -173,8 +208,8 @@ export class ImportPlan {
   }
 
   /**
-   * Plans the import of the jobs that had one of `states`, or of all jobs if there are none. The plan is counted in
-   * `memory`, which the caller releases.
+   * Plans the import of the jobs that were exported in one of `states`, or of all jobs if `states` is empty. The plan's
+   * memory use is charged to the budget `memory`, which the caller must release.
    */
   static async of(
     list: FileValue | undefined,
@@ -203,17 +238,21 @@ export class ImportPlan {
   outcome(job: FileJob): "imported" | "skipped" | "expired" | "steps" | "tooLarge" | "cancelling" | Omission {
     const { fields, value } = job;
     const { states } = this;
-    // A job that waits for an answer is suspended like a scheduled one, and needs no decision to be imported.
+    // A job that is waiting for the answer to a question has the state `held`, but the filter `scheduled` also selects
+    // it. Like a scheduled job, it is only suspended, and does not need an operator's approval.
     if (states.length > 0 && !states.includes(job.state) && !(job.awaitsAnswer && states.includes("scheduled")))
       return "skipped";
     const isChild = fields.string("parent_step") !== "";
     const hasWorkflow = fields.given("workflow") !== undefined;
-    // Without its records or its parent's call, the new job would repeat work that has already taken effect.
+    // A job that has steps, or that was started by a parent's step, is skipped if the file lacks its workflow. Without
+    // the record of those steps, the new job would repeat work that has already taken effect.
     if ((isChild || fields.int32("step_count")) && !hasWorkflow) return "steps";
-    // The new job would not know of the cancellation, and would go on with the work that it was to undo.
+    // A workflow that is being cancelled is skipped. The imported job would not know about the cancellation, and would
+    // continue its work instead of undoing it.
     if (hasWorkflow && fields.given("cancelling") !== undefined) return "cancelling";
     if (hasWorkflow && value.bytes > workflowJobBytesMax) return "tooLarge";
-    // A child that has expired dies after the import, so that its parent learns of that.
+    // An expired job is skipped, unless a parent's step started it. Such a child is imported and then expires, so that
+    // its parent is told about the failure.
     if (job.expiresMs <= this.nowMs && !isChild) return "expired";
     return this.omissions.get(value.field) ?? "imported";
   }
@@ -261,7 +300,10 @@ export class ImportPlan {
     };
   }
 
-  /** Reports whether a job is the child of a step whose job was not added after all, and remembers that for its own children. */
+  /**
+   * Reports whether a job was started by a workflow step of a parent that ended up not being enqueued. If so, the job
+   * is marked as not enqueued too, so that its own children are also skipped.
+   */
   lostParent(job: FileJob): boolean {
     const parent = this.named.get(job.fields.string("parent_id"));
     if (typeof parent !== "object" || !this.notAdded.has(parent) || job.fields.string("parent_step") === "")
@@ -275,7 +317,10 @@ export class ImportPlan {
     if (one !== undefined) this.notAdded.add(one);
   }
 
-  /** Yields every job of the file by level, then by its position in its sequence, and then in the order of the file. */
+  /**
+   * Yields every job of the file in the order in which it must be enqueued: by `level`, then by position in its
+   * sequence, and then in the order of the file.
+   */
   async *inOrder(): AsyncGenerator<{ job: FileJob; level: number }> {
     const isLater = (one: Related | undefined) => one !== undefined && (one.level > 0 || one.position !== undefined);
     for await (const job of this.all()) if (!isLater(this.related.get(job.value.field))) yield { job, level: 0 };
@@ -289,15 +334,19 @@ export class ImportPlan {
   }
 
   /**
-   * Returns what became of the job that `job` names by this ID. Its new ID is undefined until it is added. The result is
-   * `later` if that job can only be added after `job`.
+   * Looks up the job that `job` refers to by the old ID `id`. If that job is imported before `job`, the result has its
+   * `newId`, which is undefined until it has been enqueued. The result is `later` if that job cannot be enqueued before
+   * `job`, and `completed` or `absent` if it is not imported.
    */
   find(job: FileJob, id: string): { readonly newId?: string } | "completed" | "absent" | "later" {
     const other = this.named.get(id) ?? "absent";
     return typeof other === "string" || other.level < this.levelOf(job) ? other : "later";
   }
 
-  /** Reports whether this job continues its chain. That is not so if a later job does, or if the chain has finished. */
+  /**
+   * Reports whether the job should be imported with the remaining steps of its chain. It should not if the file has a
+   * job for a later step, or if the chain has finished.
+   */
   continuesChain({ fields, value }: FileJob): boolean {
     const newest = this.newest.get(fields.string("chain_id"));
     return (fields.int32("chain_step") ?? 0) >= 0 && (newest === undefined || newest.field === value.field);
@@ -346,7 +395,8 @@ export class ImportPlan {
 
   private relate(value: FileValue, names: readonly string[], level: number): Related {
     this.hold(bytesOf.job, value);
-    const one = { value, names: names.slice(), level }; // A copy has no unused capacity.
+    // `slice` saves memory, because the copied array has no unused capacity.
+    const one = { value, names: names.slice(), level };
     this.related.set(value.field, one);
     return one;
   }
@@ -371,14 +421,15 @@ export class ImportPlan {
   }
 
   /**
-   * Finds the level of a job and of the jobs that must be added before it. It uses no recursion, because jobs can wait
-   * for each other in a long line. A name that closes a circle does not count, so a sequence always keeps its order.
+   * Computes the import `level` of a job, and of all jobs that must be enqueued before it. It uses an explicit stack,
+   * because a long chain of dependencies would overflow the call stack. A reference that would create a cycle is
+   * ignored, so the jobs of a sequence always keep their order.
    */
   private async findLevel(first: Related, turn: Turn): Promise<void> {
     const path: { one: Related; next: number; level: number }[] = [];
     const onPath = new Set<Related>();
     const visit = (one: Related): void => {
-      // The previous job of the sequence may have the same level, because its ID is not needed.
+      // A job can have the same level as the previous job in its sequence, because it does not need that job's new ID.
       path.push({ one, next: 0, level: one.sequence?.jobs[one.sequence.planned - 1]?.level ?? 0 });
       onPath.add(one);
     };

@@ -1,5 +1,5 @@
-// Builds the enqueue requests for the jobs of an import, and collects warnings about what could not be imported as it
-// is.
+// Builds the enqueue requests for the jobs of an import, and collects warnings about jobs and settings that the import
+// had to skip or change.
 import { fromJson, type JsonValue, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { copiedOptions } from "@corvo/engine";
@@ -15,15 +15,21 @@ export type JobRequest = Exclude<MessageInitShape<typeof EnqueueRequestSchema>, 
 
 const stepFields = new Set(["queue", "payload", "options"]);
 const agentFields = new Set(["max_iterations", "max_cost_usd", "iteration_timeout", "iteration"]);
-/** The longest option is a callback URL in which every character is escaped. */
+/**
+ * The size limit for one job option in the file, in bytes. It fits the longest option, which is a callback URL with
+ * every character escaped.
+ */
 const optionBytesMax = 6 * limits.webhookUrlBytesMax;
-/** This is enough for the longest question, even if every character is escaped. */
+/**
+ * The size limit for `hold_reason` in the file, in bytes. It fits the longest question that a held job can ask, even if
+ * every character is escaped.
+ */
 const holdReasonBytesMax = 32 * 1024;
 const interruptedReason =
   "a step may have been interrupted before the export, and would run again with a new key. Check that it has not taken effect";
 const sharedLimitReason =
   "the job shared a cost limit with a finished ancestor, and the import cannot keep their total. It could now spend that whole limit by itself";
-/** This placeholder stands for a new job ID while the jobs are validated. */
+/** Stands in for the new ID of a parent or dependency during validation, when no job has been enqueued yet. */
 const placeholderId = formatJobId(1, 1);
 
 /**
@@ -46,8 +52,8 @@ export class ImportRequests {
 
   async of(job: FileJob): Promise<JobRequest> {
     const { fields, value } = job;
-    // A finished job has a hold reason if it still needs a decision. In exports of Corvo 0.3, a held job may have no
-    // reason.
+    // Any job with a `hold_reason` is imported as held, including a finished job that still needs an operator's
+    // decision. Corvo 0.3 can export a held job without a reason, so that job gets the reason "held".
     const isHeld = job.state === "held" && !job.awaitsAnswer;
     const holdReason = fields.string("hold_reason", holdReasonBytesMax) || (isHeld ? "held" : "");
     if (holdReason !== "") this.warnings.add("held", value.field);
@@ -71,7 +77,8 @@ export class ImportRequests {
       importedHold,
       importedWorkflow: workflow && toBinary(ExportedWorkflowSchema, workflow),
       importedLineage: this.lineageOf(job),
-      // A finished job has released its keys, and must not take them from the job that has them now.
+      // A finished job has released its unique key and idempotency key. It is imported without them, because another
+      // job may be using the same keys now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
       idempotencyKey: job.isFinished ? "" : fields.string("idempotency_key"),
       agent: await this.agentOf(job),
@@ -113,7 +120,10 @@ export class ImportRequests {
     return id;
   }
 
-  /** An ancestor that is not imported keeps its old ID, because it may still exist on this server. */
+  /**
+   * Encodes the job's lineage, replacing each ancestor's ID with its new ID. An ancestor that is not imported keeps its
+   * old ID, because it may still exist on this server.
+   */
   private lineageOf(job: FileJob): Uint8Array | undefined {
     const lineage = job.lineage();
     if (lineage === undefined) return undefined;
@@ -138,7 +148,8 @@ export class ImportRequests {
       const other = this.plan.find(job, id);
       if (typeof other !== "string") ids.push(other.newId ?? placeholderId);
       else if (other === "completed" || unmet?.has(id) === false) continue;
-      // Corvo 0.3 let jobs depend on strings that are not job IDs. Keeping one would get the whole file rejected.
+      // Corvo 0.3 let jobs depend on strings that are not job IDs. Such a dependency is dropped with a warning, because
+      // it would fail validation and get the whole file rejected.
       else if (!isJobIdText(id)) kinds.add("noId");
       else {
         kinds.add(other === "later" ? "laterDependency" : "dependency");
@@ -150,7 +161,8 @@ export class ImportRequests {
   }
 
   /**
-   * Returns a job's chain. The chain gets a new ID, because this server may have it at another step under the old ID.
+   * Returns the chain fields of a job's enqueue request. The chain gets a new ID, because this server may already have
+   * a chain with the old ID that is at a different step.
    */
   private async chainOf(job: FileJob): Promise<JobRequest> {
     const { fields, config, value } = job;
@@ -185,7 +197,10 @@ export class ImportRequests {
   }
 }
 
-/** Reads the options that a file has under the names of their fields. Validation checks their values later. */
+/**
+ * Reads the job options that have the same name in the file as in the enqueue request. Only their types are checked
+ * here. Their values are validated later.
+ */
 function copiedOptionsOf(fields: JsonFields): JobRequest {
   const options: Record<string, unknown> = {};
   for (const { name, localName } of copiedOptions) {
@@ -216,7 +231,7 @@ function retriesOf(fields: JsonFields): JobRequest {
     retryBackoff: fields.string("retry_backoff"),
     retryBaseDelayMs: above0(base),
     retryMaxDelayMs: above0(max),
-    // In the fields for milliseconds, 0 means the default.
+    // In the `...DelayMs` fields, 0 means "use the default", so a delay of exactly zero is sent as the duration "0s".
     retryBaseDelay: base === 0 ? "0s" : "",
     retryMaxDelay: max === 0 ? "0s" : "",
   };
@@ -259,7 +274,8 @@ const texts = {
 };
 
 /**
- * Collects warnings about what an import has skipped or changed. It keeps the first place and a count for each kind.
+ * Collects warnings about what an import has skipped or changed. For each kind of warning, it keeps the first location
+ * in the file and counts the other occurrences.
  */
 export class ImportWarnings {
   private readonly found = new Map<keyof typeof texts, { first: string; more: number }>();

@@ -1,17 +1,18 @@
-// Decides which jobs of an import must be left out because of another job. A workflow can only continue with all of its
-// unfinished children, and a sequence only keeps its order if no job overtakes one that was left out.
+// Decides which jobs an import must skip because another job is not imported. For example, a workflow cannot continue
+// without all of its unfinished children, and a job in a sequence would run out of order if an earlier job were
+// missing.
 import type { ExportedWorkflow } from "@corvo/gen/corvo/internal/v1/export_pb.js";
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 
-/** How a job of the file is tied to others. */
+/** Describes how a job in the imported file relates to other jobs: its parent, children, dependencies and sequence. */
 export interface Ties {
-  /** The job's place in the file. */
+  /** The job's location in the imported file, such as `jobs[7]`. */
   readonly field: string;
   readonly id: string;
   readonly parentId: string;
   readonly parentStep: string;
   readonly isDetached: boolean;
-  /** The IDs of the children of its open calls, by the names of the steps. */
+  /** The IDs of the child jobs that this job's unfinished `CALL` steps are waiting for, keyed by step name. */
   readonly children: ReadonlyMap<string, string> | undefined;
   readonly dependencies: readonly string[];
   readonly sequence: string | undefined;
@@ -28,14 +29,18 @@ export function childrenOf(workflow: ExportedWorkflow | undefined): Map<string, 
   return calls.length === 0 ? undefined : new Map(calls.map(({ name, childJobId }) => [name, childJobId]));
 }
 
-/** Reports whether a step may have started without being recorded. It would run again, with a key that has the new job's ID. */
+/**
+ * Reports whether a workflow step may have been running, with no result recorded yet, when the job was exported. After
+ * the import, that step would run again with a different idempotency key, because the key includes the job's ID.
+ */
 export function mayRepeatStep(workflow: ExportedWorkflow | undefined): boolean {
   return workflow !== undefined && !workflow.isBetweenSteps && workflow.steps.length + workflow.carryOvers.length > 0;
 }
 
 /**
- * Returns the jobs that must be left out, by their place in the file. `jobs` are the unfinished jobs that have ties, and
- * `isAddedAfter` says whether the import can add a child after its parent.
+ * Returns the jobs that must be skipped and the reason for each, keyed by their location in the file. `jobs` lists the
+ * unfinished jobs that are related to other jobs. `isAddedAfter` reports whether the import enqueues a child after its
+ * parent.
  */
 export function findOmissions(
   jobs: readonly Ties[],
@@ -43,7 +48,7 @@ export function findOmissions(
 ): Map<string, Omission> {
   const byId = new Map(jobs.map((job) => [job.id, job]));
   const omissions = new Map<string, Omission>();
-  /** For each job, the jobs that cannot do without it. */
+  /** Maps each job to the jobs that must be skipped if it is not imported, along with the reason to report. */
   const needers = new Map<Ties, [Ties, Omission][]>();
   const missing = jobs.filter(({ fate }) => fate !== "imported");
   const omit = (job: Ties, why: Omission): void => {
@@ -73,7 +78,7 @@ export function findOmissions(
     if (lastOfSequence.has(job.sequence)) need(job, lastOfSequence.get(job.sequence), "withoutEarlier");
     lastOfSequence.set(job.sequence, job);
   }
-  // The list grows during the loop.
+  // `omit` appends to `missing` during this loop, so jobs that need a skipped job indirectly are skipped too.
   for (const job of missing) for (const [other, why] of needers.get(job) ?? []) omit(other, why);
   return omissions;
 }

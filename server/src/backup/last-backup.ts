@@ -8,7 +8,10 @@ import type { Log } from "../util/log.js";
 /** This file contains the time of the last backup in Unix milliseconds. */
 const fileName = "last-backup";
 
-/** Loads the time into `reports`, and saves it whenever it changes. A failure to save it does not fail a backup. */
+/**
+ * Loads the time of the last backup from its file into `reports`, and saves the time whenever it changes. If saving
+ * fails, a warning is logged and the backup still succeeds.
+ */
 export async function keepLastBackupTime(
   reports: NodeReports,
   dataDir: string,

@@ -25,7 +25,7 @@ import { applyPendingRestore, previousData, RestoreRejected, staging, writeSynce
 import { openFresh, together } from "./restore-parts.js";
 import { noteSource, readSource } from "./source-file.js";
 
-/** What `recoverCluster` has saved. */
+/** Describes the data that `recoverCluster` has recovered. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
   /**
    * The term and the index of the last log entry. Operators should recover the node with the highest term, and then the
@@ -54,16 +54,17 @@ class RecoveryFailed extends Error {
 }
 
 /**
- * Recovers a cluster from a stopped node. The whole log counts as committed, because the other nodes may have
- * acknowledged its end. The old data stays in `before-restore`. With `examine`, nothing is changed.
+ * Creates a new single-node cluster from the data of a stopped node. Every entry in the node's Raft log is treated as
+ * committed, because the old cluster may have committed the last entries without this node learning of it. The old data
+ * is kept in `before-restore`. With `examine`, nothing is changed.
  */
 export async function recoverCluster(
   dataDir: string,
   { examine = false }: { examine?: boolean } = {},
 ): Promise<RecoveredCluster> {
   const root = resolve(dataDir);
-  // A single shard cannot be recovered, because the server locks the whole directory and a shard that is replayed alone
-  // loses finished jobs.
+  // The folder of a single shard is rejected. The server's lock is on the whole data directory, and replaying one shard
+  // without the others would lose finished jobs.
   if (/^shard-\d+$/.test(basename(root)))
     throw new RestoreRejected(
       `${root} is only one shard of a data directory. Use the whole directory: ${dirname(root)}`,
@@ -204,7 +205,10 @@ function contentOf({ identity, archive }: Storage, engine: Engine): BackupConten
   return { meta, steps };
 }
 
-/** Wraps a log so that every entry counts as committed. Nothing is written to it. */
+/**
+ * Wraps a Raft log so that every entry counts as committed. The wrapper ignores writes, so the log on disk is not
+ * changed.
+ */
 function wholeLog(log: LogStore): LogStore {
   const { found } = log;
   const hardState = { term: found.lastTerm, vote: 0, ...found.hardState, commit: found.lastIndex };

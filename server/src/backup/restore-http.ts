@@ -12,8 +12,8 @@ import { invalid } from "./import-file.js";
 import { asRefusal, IncomingBackup } from "./restore.js";
 
 /**
- * A JSON export is held in memory. It may take a quarter of the memory for all request bodies, so that other callers
- * still have room.
+ * The maximum size of an uploaded JSON export, which is held in memory. It is a quarter of the memory budget that all
+ * request bodies share, so that other callers still have room.
  */
 const jsonBytesMax = 64 * 1024 * 1024;
 
@@ -21,9 +21,10 @@ const jsonBytesMax = 64 * 1024 * 1024;
 type ReadArchive = (part: Buffer) => Iterable<Uint8Array>;
 
 /**
- * Receives the body of a restore, which can be an archive, JSON that contains an archive, or a JSON export of jobs. The
- * first bytes determine the format, whatever the Content-Type is. With `jobsOnly`, an archive in the JSON is ignored.
- * `hold` receives the number of bytes in memory, which the caller must release.
+ * Receives the body of a restore request, which can be a backup archive, JSON that contains an archive, or a JSON
+ * export of jobs. The format is detected from the first bytes, regardless of the Content-Type. With `jobsOnly`, an
+ * archive inside the JSON is ignored. `hold` is called with the number of bytes that are buffered in memory, and the
+ * caller must release that memory reservation afterwards.
  */
 export async function receiveBackup(
   context: BackupDeps,
@@ -102,7 +103,10 @@ const tooLarge = (): RpcError =>
     },
   );
 
-/** What an upload contains: jobs that are added, or an archive that replaces everything. */
+/**
+ * The kind of upload: `json` for exported jobs that are added to the server, or `archive` for a full backup that
+ * replaces all data.
+ */
 export type Content = "json" | "archive";
 
 /** Lists the query parameters that apply to each kind of upload. */
@@ -136,7 +140,7 @@ export class RestoreQuery {
     this.jobsOnly = this.namespace !== "" || query.get("format") === "json";
   }
 
-  /** Throws unless all parameters apply to this content. */
+  /** Throws if the request has a query parameter that does not apply to this kind of upload. */
   assertFits(content: Content): void {
     const what = content === "json" ? "a JSON export of jobs" : "a full backup, which replaces all data";
     for (const [name, value] of this.query)

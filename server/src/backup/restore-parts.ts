@@ -1,5 +1,5 @@
-// Writes the parts of a backup into an empty data directory, one for each shard. A backup of one shard can be split
-// into several.
+// Restores a backup, which has one part per shard, into an empty data directory. A backup with a single shard can also
+// be split into several shards.
 import { mkdir } from "node:fs/promises";
 import { fenceFloorAt, type Holdings } from "@corvo/engine";
 import { systemClock } from "@corvo/protocol";
@@ -22,7 +22,7 @@ export interface RestoreRequest {
   /** If this cluster ID is set, a backup of any other cluster is rejected. */
   cluster?: string;
   logBackend?: "segments" | "level";
-  /** The number of shards of the restored server. It defaults to that of the backup. */
+  /** The number of shards that the restored server will have. It defaults to the number of shards in the backup. */
   shards?: number;
   /** New fencing tokens in all shards are higher than this. By default, it is derived from the current time. */
   fenceFloor?: number;
@@ -60,8 +60,9 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
 }
 
 /**
- * Finds out which namespaces a shard's backup has. This takes an extra pass, so that only one shard's state is in
- * memory at a time. Warnings are left to the pass that restores it.
+ * Finds out which namespaces one shard's part of the backup contains. This reads the part an extra time, so that only
+ * one shard's state is in memory at once. Inconsistencies are ignored here, because they are reported when the part is
+ * restored.
  */
 async function holdingsOf(part: BackupContent, cluster: string | undefined): Promise<Holdings> {
   const { engine } = await examineBackup({ ...part, onInconsistent() {}, onExamined() {} }, cluster);

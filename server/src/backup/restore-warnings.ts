@@ -9,7 +9,9 @@ const namesMax = 100;
 const authenticationOffWarning =
   "the backup was taken before the first API key was created, so authentication is off after the restore, unless the server's settings include an admin password or single sign-on";
 
-/** Collects what an operator must know about a backup while it is read. */
+/**
+ * Inspects a backup while it is being read, and collects the warnings that an operator should see about restoring it.
+ */
 export class RestoreWarnings {
   private keys = new Map<string, string>();
   private hadKeys = false;
@@ -17,8 +19,8 @@ export class RestoreWarnings {
   private readonly others = new Set<string>();
 
   /**
-   * Only an offline restore may set `acceptsInconsistent`, because no request may give a running server an inconsistent
-   * state.
+   * With `acceptsInconsistent`, a backup whose state is inconsistent causes a warning instead of an error. Only an
+   * offline restore may set it, because an API request must never load an inconsistent state into a running server.
    */
   constructor(
     private readonly acceptsInconsistent = false,
@@ -47,7 +49,8 @@ export class RestoreWarnings {
   }
 
   /**
-   * Returns the warnings. `replaced` is the state that the backup replaces, without which revoked keys cannot be found.
+   * Returns the warnings. `replaced` is the server's current state, which the backup will replace. If it is given, only
+   * the API keys that the restore would make valid again are listed. Otherwise all valid keys in the backup are listed.
    */
   sentences(replaced?: Keys): string[] {
     if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.others, authenticationOffWarning];

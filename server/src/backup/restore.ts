@@ -46,7 +46,10 @@ const roomCheckBytes = 16 * 1024 * 1024;
 
 type Restored = RestoredBackup & { warnings: string[] };
 
-/** Saves an uploaded archive in the staging folder, and then restores it there. Only one can exist at a time. */
+/**
+ * Saves an uploaded backup archive in the staging folder, and then restores it there. A server can have only one
+ * `IncomingBackup` at a time.
+ */
 export class IncomingBackup {
   private at = 0;
   private checkedAt = 0;
@@ -124,8 +127,8 @@ export class IncomingBackup {
       });
       await Promise.all(shards.map(({ replica }) => replica.close(restarting)));
       try {
-        // The server has kept working during the upload, so these checks run now that its replicas accept no more
-        // commands.
+        // The server kept handling requests during the upload, so it may have gained peers or issued more fencing
+        // tokens. Both are checked now that the replicas accept no more commands.
         assertAlone(context);
         if (lastFenceOf(context) > fenceFloor)
           throw rejected(
@@ -136,7 +139,8 @@ export class IncomingBackup {
         await writeSynced(join(dir, "ready"));
         failpoint("restore-ready");
       } catch (cause) {
-        await rm(join(dir, "ready"), { force: true }); // Otherwise the next start would discard later writes.
+        // If the `ready` marker stayed, the next start would apply this failed restore and discard all later writes.
+        await rm(join(dir, "ready"), { force: true });
         await Promise.all(shards.map(({ replica }) => replica.close(undefined)));
         throw cause;
       }
@@ -160,8 +164,8 @@ export class IncomingBackup {
 
   private ended = false;
   /**
-   * Deletes the staging folder unless it is marked as ready. If it is ready, no further restore is admitted, because
-   * that would delete it.
+   * Deletes the staging folder and allows the next restore, unless the restored data is marked as ready. In that case,
+   * further restores stay blocked, because they would delete the staged data.
    */
   async end(): Promise<void> {
     if (this.ended) return;
@@ -189,7 +193,8 @@ const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`
 /** Throws if a restore would use the space that the running server needs for its log. */
 async function assertRoom({ options, shards }: BackupDeps, bytes: number): Promise<void> {
   const { freeBytes } = await diskSpace(resolve(options.dataDir));
-  // Each restored shard needs an open log segment, spare segments and a reserve, in addition to those of the old data.
+  // Each restored shard needs disk space for its open log segment, its spare segments and its archive reserve, while
+  // the running server still has its own.
   const needed = bytes + shards.length * (4 * options.logSegmentBytes + options.archiveReserveBytes);
   if (shards.some(({ isDiskFull }) => isDiskFull) || freeBytes < needed)
     throw noRoom(`: ${mebibytes(freeBytes)} are free, and ${mebibytes(needed)} are needed`);
@@ -223,7 +228,10 @@ export function restoreDirectory(path: string, dataDir: string, request: Restore
 /** Writes a data directory at `root`. It may use the path `scratch` for a temporary file. */
 type Fill<T> = (root: string, scratch: string) => Promise<T>;
 
-/** Gives a new or empty directory everything that `fill` writes, or nothing if it fails or the process crashes. */
+/**
+ * Calls `fill` to write the content of a new or empty data directory, atomically. If `fill` fails or the process
+ * crashes, the directory gets none of the data.
+ */
 export async function fillDirectory<T>(dataDir: string, fill: Fill<T>): Promise<T> {
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   const target = resolve(dataDir);
@@ -286,7 +294,10 @@ async function lockForRestore(directory: string): Promise<() => void> {
   }
 }
 
-/** Renames a directory to one that is empty except for a lock. Fails if a server has started there in the meantime. */
+/**
+ * Renames the directory `made` to `target`, which must be absent or contain only a lock file. Fails if a server has
+ * started in `target` in the meantime.
+ */
 async function renameOverEmpty(made: string, target: string): Promise<void> {
   if (existsSync(join(target, lockFile))) {
     const unlock = await lockForRestore(target);
@@ -309,7 +320,7 @@ export async function examineBackupFile(path: string, request?: RestoreRequest):
   }
 }
 
-/** The directory cannot be used for a restore, or the file does not exist. */
+/** Thrown when the data directory cannot be used for a restore, or when the backup file cannot be read. */
 export class RestoreRejected extends Error {
   override name = "RestoreRefused";
 }
@@ -361,9 +372,9 @@ function openForReading(path: string): Promise<DiskFile> {
 }
 
 /**
- * Replaces the old data with a restored backup if one is ready, and otherwise deletes the staging folder. The old data
- * is kept in `before-restore` unless it is empty. Every step can be repeated after a crash, which tests simulate in
- * `stepDone`.
+ * Replaces the old data with a restored backup if the staging folder is marked as ready, and otherwise deletes the
+ * staging folder. The old data is kept in `before-restore` unless it is empty. Every step can safely be repeated after
+ * a crash. `stepDone` is called after each step, so that tests can simulate such a crash.
  */
 export async function applyPendingRestore(
   dataDir: string,
@@ -412,7 +423,10 @@ async function move(names: readonly string[], from: string, to: string, moved: (
   }
 }
 
-/** Creates an empty marker file in the staging folder. It also syncs the folders above, because they may be new too. */
+/**
+ * Creates an empty marker file in the staging folder, and syncs it to disk. It also syncs the staging folder and the
+ * data directory, so that the marker survives a crash even if the staging folder is new.
+ */
 export async function writeSynced(path: string): Promise<void> {
   await writeFile(path, "");
   for (const one of [".", "..", "../.."]) await syncDirectory(resolve(path, one));

@@ -4,8 +4,8 @@
 const wordBits = 30;
 
 /**
- * A set of sequence numbers of jobs, in which neighbours share an entry. A `Set` needs an entry on the heap for each, and
- * throws above 16,777,216 of them.
+ * A set of job sequence numbers, stored as a sparse bitmap with 30 consecutive numbers per map entry. A plain `Set`
+ * would need a heap entry for each number, and throws when it has more than 16,777,216 entries.
  */
 export class SequenceSet {
   private readonly words = new Map<number, number>();

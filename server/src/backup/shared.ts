@@ -3,8 +3,8 @@ import { Budget, type ClientNames } from "@corvo/transport";
 import { OneAtATime } from "../util/one-at-a-time.js";
 
 /**
- * The memory that one import may use for the relations of its jobs. It is enough for 64 MiB of jobs that all have a
- * parent.
+ * The memory, in bytes, that one import may use to track the relations between its jobs. It is enough for a 64 MiB file
+ * in which every job has a parent.
  */
 export const planBytesMax = 80 * 1024 * 1024;
 

@@ -1,5 +1,6 @@
-// Records in a recovered or restored data directory how much of the old cluster's log it has. `continuous/source.ts` checks that.
-// The file exists until the new cluster has its own timeline in the continuous backup.
+// Reads and writes `source.json`, which records how much of the old cluster's Raft log a recovered or restored data
+// directory contains. `continuous/source.ts` compares that with the continuous backup. The file is deleted once the new
+// cluster has its own timeline in the backup.
 import { existsSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
@@ -14,7 +15,11 @@ interface Source {
   ends: { index: number; term: number }[];
 }
 
-/** `earlier` is the source of the directory that is being recovered. It still applies, because that cluster has no timeline. */
+/**
+ * Writes `source.json`, which records the cluster and log position that the data came from. If the directory being
+ * recovered still had such a file, pass its content as `earlier`. That content is then kept, because the cluster in
+ * between never started its own timeline in the backup.
+ */
 export function noteSource(root: string, shards: readonly RestoredBackup[], earlier?: Source): Promise<void> {
   const ends = shards.map(({ meta: { index, term } }) => ({ index, term }));
   return replaceFile(root, sourceFileName, JSON.stringify(earlier ?? { clusterId: shards[0].meta.clusterId, ends }));

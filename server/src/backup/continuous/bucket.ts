@@ -19,18 +19,23 @@ const threadBytesMin = 256 * 1024;
 export class Bucket {
   readonly url: string;
   /**
-   * Whether requests are retried for a minute after a temporary failure. That suits a restore or a base, which would have to
-   * start over. Other requests fail quickly, so that an outage is reported.
+   * Whether requests are retried for up to a minute after a temporary failure. Restores and uploads of base backups use
+   * this, because a single failed request would make them start over. Other requests fail quickly, so that an outage is
+   * reported.
    */
   isPatient = false;
   private readonly store: ObjectStore;
   /**
-   * The thread that uploads large objects. A backup in a folder has none, because it must run one operation at a time.
+   * The worker thread that uploads large objects. It is undefined for a backup in a local folder, because `FolderStore`
+   * must run one operation at a time.
    */
   private readonly thread: UploadThread | undefined;
   private readonly closing = new AbortController();
   private readonly hint: string;
-  /** Objects are encrypted one at a time, so that many shards cannot take all the threads that also sync the log. */
+  /**
+   * Objects are encrypted one at a time. Otherwise the uploads of many shards could occupy the whole thread pool, which
+   * is also needed to sync the Raft log to disk.
+   */
   private encrypting: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -77,7 +82,10 @@ export class Bucket {
     return (await this.prefetch(path))();
   }
 
-  /** Downloads an object, and returns a function that decrypts it. Until then, it takes only its compressed size in memory. */
+  /**
+   * Downloads an object, and returns a function that decrypts and decompresses it. Until that function is called, only
+   * the compressed object is held in memory.
+   */
   async prefetch(path: string): Promise<() => Promise<Buffer>> {
     const object = await this.request(() => this.store.get(path));
     if (object === undefined) throw new ObjectDamaged(path, "is missing");
@@ -88,7 +96,10 @@ export class Bucket {
     return JSON.parse(String(await this.get(path)));
   }
 
-  /** Lists a folder in ascending order, optionally only the names between two others. */
+  /**
+   * Lists a folder's objects in ascending order of name. `after` and `before` are optional, exclusive bounds on the
+   * names.
+   */
   list(folder: string, { after, before }: { after?: string; before?: string } = {}): Promise<ListedObject[]> {
     return this.request(async () => {
       const objects: ListedObject[] = [];
@@ -110,7 +121,10 @@ export class Bucket {
       await this.request(() => Promise.all(paths.slice(at, at + deletesAtOnce).map((path) => this.store.delete(path))));
   }
 
-  /** Reports whether the store honours `ifAbsent`, without which two servers could claim the same timeline. */
+  /**
+   * Reports whether the store supports conditional writes (`ifAbsent`). Without them, two servers could both claim the
+   * same timeline number in the backup.
+   */
   async hasConditionalWrites(): Promise<boolean> {
     const write = () => this.putJson("write-test", {}, true);
     return !((await write()) && (await write()));

@@ -15,7 +15,10 @@ export interface BackupPeriod extends Period {
   timeline: number;
   clusterId: string;
   shards: number;
-  /** Says whether a gap follows the period, its server has shut down cleanly, or it may still grow. */
+  /**
+   * How this restorable period ends: `gap` if a gap in the backup follows it, `stopped` if its server shut down
+   * cleanly, and `open` if the server may still be extending it.
+   */
   end: "gap" | "stopped" | "open";
 }
 

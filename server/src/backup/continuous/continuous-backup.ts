@@ -1,5 +1,5 @@
-// Runs a node's continuous backup. It finds or claims the cluster's timeline, watches for other servers that write to the same
-// bucket, and drives one `Uploader` for each shard.
+// Runs a node's continuous backup. It finds or creates the cluster's timeline (the part of the bucket that holds this
+// cluster's history), watches for other servers that write to the same bucket, and runs one `Uploader` for each shard.
 
 import { create } from "@bufbuild/protobuf";
 import { type ContinuousBackupStatus, ContinuousBackupStatusSchema } from "@corvo/gen/corvo/v1/cluster_pb.js";
@@ -30,14 +30,23 @@ import {
 } from "./timelines.js";
 import { Uploader, upkeepPauses } from "./uploader.js";
 
-/** How long the start of a single server that has data waits for the bucket. */
+/** How long a standalone server that already has data waits for the bucket at startup, before it starts anyway. */
 const startMsMax = 5000;
-/** How long a shutdown waits for the last upload. In a cluster, the other nodes usually make it anyway. */
+/**
+ * How long a shutdown waits for the final upload. A cluster node waits less, because the remaining nodes usually upload
+ * the same entries anyway.
+ */
 const closeMsMax = { alone: 20_000, withPeers: 3000 };
-/** A longer lag is reported as a problem, even if no request has failed. */
+/**
+ * If the backup falls further behind than this, its status reports a problem, even if no request to the bucket has
+ * failed.
+ */
 const lagMsMax = 30_000;
 
-/** Coordinates the uploaders of all shards, and makes a single server read-only if another one has replaced it. */
+/**
+ * Coordinates the uploaders of all shards. It also makes a standalone server read-only if another server has restored
+ * the backup and taken over.
+ */
 export class ContinuousBackup implements BackgroundWork {
   private readonly bucket: Bucket;
   private readonly uploaders: Uploader[];
@@ -45,11 +54,14 @@ export class ContinuousBackup implements BackgroundWork {
   private readonly watching: Task;
   private readonly upkeep: Task;
   private claim: Claim | undefined;
-  /** Whether this is a single server that began with an empty directory and is still waiting for its first bases. */
+  /**
+   * Whether this is a standalone server that started with an empty data directory and is still uploading the first base
+   * backup of each shard.
+   */
   private isStarting = false;
   /**
-   * The reason why this server is read-only: another server has taken its place, or has written a different history. It
-   * is never cleared.
+   * The reason why this server is read-only: another server has taken over, or the bucket has changes that this server
+   * lacks. Once set, this field is never cleared.
    */
   private replaced: BackupError | undefined;
   private stopTimer: (() => void) | undefined;
@@ -75,7 +87,10 @@ export class ContinuousBackup implements BackgroundWork {
     reports.continuousBackup = () => this.status();
   }
 
-  /** Call this before the server accepts requests. `wasEmpty` says that this start has created or restored the data. */
+  /**
+   * Starts the continuous backup. Call it before the server accepts requests. `wasEmpty` is true if the data directory
+   * was empty at startup, so that its data is new or has just been restored.
+   */
   async start(wasEmpty: boolean, signal: AbortSignal): Promise<void> {
     const abort = (): void => this.bucket.close();
     signal.throwIfAborted();
@@ -95,8 +110,9 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   /**
-   * Starts the backup of a single server, and rejects if its disk was rolled back. A new or restored server also waits
-   * for its first bases.
+   * Starts the backup of a standalone server. Rejects if the bucket has changes that the data directory lacks, as
+   * happens when a disk was rolled back. A new or restored server also waits until each shard has uploaded its first
+   * base backup.
    */
   private async startAlone(wasEmpty: boolean): Promise<void> {
     const { uploaders } = this;
@@ -115,7 +131,7 @@ export class ContinuousBackup implements BackgroundWork {
     this.isStarting = false;
   }
 
-  /** Uploads the last changes. Call it when the server accepts no more requests. */
+  /** Uploads the last changes. Call it after the server has stopped accepting requests. */
   async close(): Promise<void> {
     const { clock, log } = this.node;
     this.stopTimer?.();
@@ -159,7 +175,8 @@ export class ContinuousBackup implements BackgroundWork {
     }
     for (const uploader of this.uploaders) uploader.poll();
     const [first] = this.uploaders;
-    // Retention also runs while uploads fail, because the bucket may be full.
+    // Expired objects are deleted even while uploads are failing, because a full bucket may be the cause of the
+    // failures.
     const isReadable = this.claiming.error === undefined && differs === undefined;
     for (const task of [this.watching, this.upkeep]) {
       if (!first.leads) task.error = undefined;
@@ -181,7 +198,10 @@ export class ContinuousBackup implements BackgroundWork {
     return create(ContinuousBackupStatusSchema, { timeline, lagMs: BigInt(lagMs), problem: problem.slice(0, 400) });
   }
 
-  /** Resolves to this cluster's claim, after checking it if that has not happened recently. */
+  /**
+   * Resolves to the claim, the record that assigns a timeline in the bucket to this cluster. The claim is first checked
+   * against the bucket, unless that was done recently.
+   */
   private async currentClaim(): Promise<Claim> {
     this.claiming.poll();
     await this.claiming.running;
@@ -222,7 +242,8 @@ export class ContinuousBackup implements BackgroundWork {
       });
     }
     await forgetSource(this.node.options.dataDir);
-    // A failed test write is ignored, because the bucket may be full, and retention needs the claim to make room.
+    // A failed test write is ignored, because the bucket may be full. This method must still return the claim, which is
+    // needed to delete expired objects and free space.
     if (!(await bucket.hasConditionalWrites().catch(() => true)))
       log.warn("the backup's bucket ignores conditional writes, so --restore-if-empty cannot restore from it");
     log.info("continuous backup is on", { url: bucket.url, timeline: claim.number });
@@ -269,7 +290,8 @@ export class ContinuousBackup implements BackgroundWork {
     try {
       if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.retentionMs);
     } finally {
-      // The claim never expires, so it is encrypted again in case the key has been rotated.
+      // Unlike other objects, the timeline's claim record never expires. It is rewritten here so that it uses the
+      // current encryption key after a key rotation.
       const claim = await this.currentClaim();
       if (this.uploaders[0].log.error === undefined) await this.bucket.putJson(claimPath(claim.number), claim);
     }

@@ -1,5 +1,6 @@
-// Decides what a server with `--backup-url` does with an empty data directory. It starts without data only if the bucket
-// confirms that it has no backup, because an empty server would otherwise become the newest timeline and hide a good one.
+// Decides what a server with `--backup-url` does when its data directory is empty. The server starts without data only
+// if the bucket confirms that it has no backup. Otherwise the empty server would write the newest history in the
+// bucket, and a later restore would choose that history instead of the real data.
 import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { repeat, sleepOrAbort } from "@corvo/protocol";
@@ -17,8 +18,9 @@ import { claimNext, hasBackup, readTimelines, silenceMs, type Timeline } from ".
 const pollMs = 2000;
 
 /**
- * Call this after the node has had its chance to join a cluster. It restores the backup if `--restore-if-empty` asks for that,
- * and resolves to whether the directory was empty. Throws `BackupError` if the server must not start.
+ * If the data directory is empty and `--restore-if-empty` is set, restores the backup into it. Resolves to whether the
+ * directory was empty, and throws `BackupError` if the server must not start. Call this only after the node has tried
+ * to join its cluster.
  */
 export async function prepareEmptyDirectory(
   options: ServerOptions,
@@ -40,7 +42,8 @@ export async function prepareEmptyDirectory(
         `run corvo restore ${bucket.url} --data-dir ${options.dataDir}, or add --restore-if-empty on a single server; to start without that data, give --backup-url a new prefix`,
       );
     };
-    await needsRestore(found); // Without the flag, this fails at once instead of after the wait.
+    // If there is a backup but `--restore-if-empty` is not set, this throws before the wait for the previous server.
+    await needsRestore(found);
     if (!(await bucket.hasConditionalWrites()) && backup.restoresIfEmpty)
       throw new BackupError(
         `${bucket.url} ignores conditional writes, so --restore-if-empty could start two servers from one backup`,
@@ -73,7 +76,10 @@ async function hasData(directory: string): Promise<boolean> {
 const activityOf = (timelines: readonly Timeline[]): string =>
   JSON.stringify(timelines.map(({ claim, statuses }) => [claim.number, statuses]));
 
-/** Resolves to the timelines once the last server has stopped, or nothing has been written for `silenceMs`. */
+/**
+ * Waits until no other server is writing to the backup, and resolves to the backup's timelines. That is the case when
+ * the previous server has shut down cleanly, or has written nothing for `silenceMs`.
+ */
 async function whenAbandoned(
   bucket: Bucket,
   { clock }: ServerOptions,
@@ -92,7 +98,10 @@ async function whenAbandoned(
   }
 }
 
-/** Restores the latest state and claims the next timeline. Resolves to false if another server has written meanwhile. */
+/**
+ * Restores the latest state, and claims the next timeline number for this server. Resolves to false, and discards the
+ * restored data, if another server wrote to the bucket during the restore.
+ */
 async function takeOver(
   bucket: Bucket,
   timelines: readonly Timeline[],

@@ -15,9 +15,15 @@ import { BackupError, ObjectDamaged } from "./errors.js";
 
 const format = Buffer.from(`CORVOBK${formats.storage.toString(36)}`);
 const [saltAt, keyIdAt, checksumAt, writerAt, writerChecksumAt, headerBytes] = [8, 40, 48, 52, 84, 88];
-/** zlib returns to the main thread after each chunk, and its default of 16 KiB would make that the main cost. */
+/**
+ * The size of zlib's output chunks, in bytes. zlib returns to the main thread after each chunk, and with the default of
+ * 16 KiB those round trips would cost more than the compression.
+ */
 const chunkSize = 256 * 1024;
-/** The default level of 3 takes more than twice as long for payloads that hardly compress, and does not make them smaller. */
+/**
+ * Uses zstd level 1. On payloads that hardly compress, the default level of 3 takes more than twice as long, and its
+ * output is no smaller.
+ */
 const compression = { [constants.ZSTD_c_compressionLevel]: 1 };
 
 async function derive(backupKey: Uint8Array, salt: Uint8Array, path: string) {
@@ -40,7 +46,10 @@ export async function encrypt(backupKey: Uint8Array, path: string, content: Uint
   return Buffer.concat([header, Buffer.from(await subtle.encrypt(cipher, key, compressed))]);
 }
 
-/** Throws `ObjectDamaged`, `OtherVersion`, or a plain `BackupError` if the object needs another key. */
+/**
+ * Decrypts and decompresses an object. Throws `ObjectDamaged` if it is corrupt, `OtherVersion` if its format is not
+ * supported, or a plain `BackupError` if none of `backupKeys` was used to encrypt it.
+ */
 export async function decrypt(backupKeys: readonly Uint8Array[], path: string, object: Uint8Array): Promise<Buffer> {
   const header = Buffer.from(object.subarray(0, headerBytes));
   const damaged = (): never => {

@@ -12,14 +12,20 @@ export class BackupError extends Error {
   }
 }
 
-/** An object is missing, has been changed, or does not fit the others. Another base may avoid it. */
+/**
+ * Thrown when an object in the backup is missing, corrupt, or inconsistent with other objects. A restore may still
+ * succeed if it starts from a different base backup.
+ */
 export class ObjectDamaged extends BackupError {
   constructor(path: string, what: string) {
     super(`the backup's object ${path} ${what}`, "recover the object from the bucket's versions or from a copy");
   }
 }
 
-/** The bucket has log entries of this cluster that this node does not have, or a later timeline has replaced this cluster's. */
+/**
+ * Thrown when this node's data is older than the backup. Either the bucket has log entries that this node lacks, or a
+ * restored cluster has since replaced this cluster.
+ */
 export class HistoryDiffers extends BackupError {
   constructor(number: number, kind: "log entry" | "timeline" = "log entry", how = "rolled back or copied") {
     super(
@@ -29,7 +35,9 @@ export class HistoryDiffers extends BackupError {
   }
 }
 
-/** A store's request has failed for a reason that may pass, such as the status 503 or a lost connection. */
+/**
+ * Thrown when a request to the object store fails for a temporary reason, such as HTTP status 503 or a lost connection.
+ */
 export class TemporaryFailure extends Error {}
 
 /** Use this with `catch` to treat a damaged object as absent. */

@@ -80,10 +80,13 @@ export class FolderStore implements ObjectStore {
     );
   }
 
-  /** Runs one operation at a time. A network volume that hangs would otherwise block the threads that sync the log. */
+  /**
+   * Runs file operations one at a time. Otherwise, operations on an unresponsive network volume could occupy the whole
+   * thread pool, which is also needed to sync the Raft log to disk.
+   */
   private inTurn<T>(run: () => Promise<T>): Promise<T> {
     const result = this.last.then(() => {
-      // An operation that has timed out still has its thread, so the next ones fail until it returns.
+      // An operation that has timed out still occupies a thread of the pool, so later operations fail until it returns.
       if (this.isBusy) throw new Error(hangs);
       this.isBusy = true;
       const running = run().finally(() => {

@@ -5,8 +5,10 @@
 //   TIMELINE/shard-N/log/LAST-FIRST-TIME-RANDOM          Consecutive committed log entries.
 //   status/TIMELINE-shard-N                              How far the history reaches. It is rewritten regularly.
 //
-// A log object's name starts with its last index, so a listing can begin at the first object that contains a given entry.
-// Its random end keeps two servers from overwriting each other's entries. A digest would let outsiders test guesses of the content.
+// A "base" is a base backup, which is a full copy of the shard. A log object's name starts with its last log index, so
+// a listing can begin at the first object that contains a given entry. The random suffix keeps two servers from
+// overwriting each other's entries. A content hash is not used for that, because anyone who can list the bucket could
+// then test guesses about the encrypted content.
 
 import { hash, randomBytes } from "node:crypto";
 import { corvoVersion } from "@corvo/protocol/formats";
@@ -14,24 +16,32 @@ import type { TermSpan } from "@corvo/raft";
 import type { LoggedEntry } from "@corvo/storage";
 import type { Bucket } from "./bucket.js";
 
-/** Says that the shard had applied the log up to `index` at `timeMs`, in Unix milliseconds. */
+/**
+ * A point in a shard's history: at `timeMs` (in Unix milliseconds), the shard had applied the Raft log up to `index`.
+ */
 export interface Moment {
   index: number;
   timeMs: number;
 }
 
-/** A full backup of one shard, from which a restore replays the log. */
+/**
+ * A base backup, which is a full copy of one shard. A restore loads it, and then replays the log entries that follow
+ * it.
+ */
 export interface Base extends Moment {
   /** The ID consists of the time at which the upload began, a dot, and random digits. */
   id: string;
   parts: number;
-  /** The number of archive ranges that were damaged on the server's disk, and that the base therefore lacks. */
+  /**
+   * The number of ranges in the archive of finished jobs that were damaged on the server's disk, and that are therefore
+   * missing from this base backup.
+   */
   damaged: number;
 }
 
 /**
- * An object with consecutive log entries. `index` and `timeMs` describe its last entry, and `timeMs` is 0 if no entry
- * has a time.
+ * An object in the bucket that holds consecutive Raft log entries. `index` is the index of its last entry. `timeMs` is
+ * the time of its last entry that has a timestamp, or 0 if no entry has one.
  */
 export interface LogObject extends Moment {
   path: string;
@@ -45,23 +55,32 @@ export interface LogContent {
   writtenBy?: string;
   /** The digest of the entry that precedes these entries, if it was known. */
   previous?: string;
-  /** Identifies the log up to the last entry, even to a node that has deleted these entries. */
+  /**
+   * Describes the Raft term of the last entry. A node uses it to check that the upload matches its own log, even after
+   * it has deleted these entries from its disk.
+   */
   span?: TermSpan;
-  /** The engine's hash after the last entry, if it was known. */
+  /**
+   * The hash of the engine's state after the last entry was applied, if it was known. A restore checks its own result
+   * against it.
+   */
   stateHash?: { low: number; high: number };
 }
 
 /**
- * Says how far a shard's history reaches. `index` and `timeMs` are the latest moment that can be restored, and `index`
- * is 0 before the first base.
+ * The content of a shard's status object, which records how far the backup reaches. `index` and `timeMs` are the latest
+ * point that can be restored. `index` is 0 until the first base backup has been uploaded.
  */
 export interface Status extends Moment {
   writtenMs: number;
-  /** Identifies the uploaded log, as in `LogContent`, whose objects retention may have deleted. */
+  /**
+   * Describes the Raft term of the last uploaded entry, like `LogContent.span`. It is repeated here because the log
+   * object with that entry may have expired and been deleted.
+   */
   span?: TermSpan;
-  /** Whether a single server has shut down after uploading everything. */
+  /** Whether a standalone server wrote this status at shutdown, after it had uploaded all of its changes. */
   isStopped: boolean;
-  /** The newest base, and the size of the log since then. */
+  /** The newest base backup. `logBytes` is the size of the log that has been uploaded since then. */
   base?: Base;
   logBytes: number;
 }
@@ -79,7 +98,7 @@ export const digestOf = ({ term, type, data }: LoggedEntry): string => `${term}-
 /** A log object has a line of JSON, and then for each entry its term (8 bytes), type (4), length (4) and data. */
 export const entryHeadBytes = 16;
 
-/** Names, lists and writes the objects of one shard within one timeline. */
+/** Names, lists and writes the objects that hold one shard's backup within one timeline. */
 export class ShardHistory {
   readonly folder: string;
   readonly statusPath: string;
@@ -109,7 +128,7 @@ export class ShardHistory {
     return Array.from({ length: parts }, (_, part) => this.partPath(id, part));
   }
 
-  /** Lists the bases that have a manifest, oldest first. */
+  /** Lists the base backups, oldest first. An unfinished upload has no manifest yet, and is not listed. */
   async bases(): Promise<Base[]> {
     return (await this.bucket.list(`${this.folder}/bases`)).flatMap(({ name }) => {
       const match = /^(\d{16})-(\d+)-(\d{1,7})-(\d+)-(\d+\.\w+)$/.exec(name);
@@ -119,7 +138,10 @@ export class ShardHistory {
     });
   }
 
-  /** Lists the log objects that end at or after `from`, ordered by their first entries. They can overlap. */
+  /**
+   * Lists the log objects whose last log index is at least `from`, ordered by their first index. Several objects can
+   * contain the same entry.
+   */
   async log(from = 0): Promise<LogObject[]> {
     const listed = await this.bucket.list(`${this.folder}/log`, { after: sortable(from) });
     const objects = listed.flatMap(({ name, bytes }) => {
@@ -147,7 +169,10 @@ export class ShardHistory {
     await this.bucket.putLarge(`${this.folder}/log/${name}`, bytes);
   }
 
-  /** Returns the periods that can be restored, oldest first. It trusts the names, and downloads nothing. */
+  /**
+   * Returns the periods that can be restored, oldest first. It computes them from the object names alone, without
+   * downloading or verifying any object.
+   */
   async periods(status: Status | undefined): Promise<Period[]> {
     const [bases, log] = [await this.bases(), await this.log()];
     const periods: Period[] = [];
@@ -163,7 +188,10 @@ export class ShardHistory {
   }
 }
 
-/** Follows the log from a moment up to its first gap. */
+/**
+ * Returns the latest point that can be reached from the given point by following the log objects, stopping at the first
+ * missing entry.
+ */
 export function endOfLog({ index, timeMs }: Moment, log: readonly LogObject[]): Moment {
   const end = { index, timeMs };
   for (const object of log) {

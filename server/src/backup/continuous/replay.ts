@@ -1,4 +1,5 @@
-// Applies a shard's uploaded log to the engine of a restored base, and checks that it is one unbroken history.
+// Applies a shard's uploaded Raft log to an engine that was loaded from a base backup, and checks that the log has no
+// gaps or conflicting entries.
 
 import { type Engine, InvariantBroken } from "@corvo/engine";
 import { EntryReader } from "@corvo/protocol";
@@ -19,7 +20,10 @@ import {
 const downloadsMax = 16;
 const downloadBytesMax = 48 * 1024 * 1024;
 
-/** Yields each object with its content or its damage, in order, while the next ones are being downloaded. */
+/**
+ * Downloads the objects, and yields each in order with its content or with an `ObjectDamaged` error. Later objects are
+ * prefetched in the background.
+ */
 export async function* download<T extends { path: string; bytes: number }>(
   { bucket }: ShardHistory,
   objects: readonly T[],
@@ -45,14 +49,23 @@ export function missingLog({ folder }: ShardHistory, first: number, last: number
   );
 }
 
-/** Replays the log objects that follow one base, up to a target time. */
+/** Replays the log objects that follow a base backup, up to a target time. */
 export class Replay {
-  /** The moments that have been reached, beginning with the base. After a failure, the last one can still be restored. */
+  /**
+   * The points in the log that the replay has reached, starting with the base backup. If the replay fails, the last of
+   * these points can still be restored.
+   */
   reached: Moment[];
   hasStarted = false;
-  /** The damaged objects that the replay has met. They do no harm if other objects have the same entries. */
+  /**
+   * The errors for the damaged objects that the replay skipped. A damaged object is harmless if other objects contain
+   * the same log entries.
+   */
   readonly damage: ObjectDamaged[] = [];
-  /** The digests of the entries that later objects repeat or follow, by index. */
+  /**
+   * The digests of log entries, keyed by log index. A digest is kept while a later object may contain the same entry or
+   * directly follow it, so that conflicting objects are detected.
+   */
   private readonly known = new Map<number, { digest: string; path: string }>();
   private readonly reader = new EntryReader();
 
@@ -64,8 +77,8 @@ export class Replay {
     /** The replay stops before the first entry after this time. */
     private readonly atMs: number,
     /**
-     * The replay must reach this index. The state there is already valid for `atMs`, so later damaged objects do no
-     * harm.
+     * The log index that the replay must reach. The state at that index is already correct for the time `atMs`, so a
+     * damaged object after that index does not fail the restore.
      */
     private readonly indexMin: number,
   ) {
@@ -120,7 +133,10 @@ export class Replay {
     }
   }
 
-  /** Throws if an earlier object had a different version of one of this object's entries, or of the entry before them. */
+  /**
+   * Throws `ObjectDamaged` if this object conflicts with an earlier object, either about an entry that both contain or
+   * about the entry just before this object's first entry.
+   */
   private compare({ path, first }: LogObject, { entries, previous }: LogContent, nextFirst: number): void {
     const check = (index: number, digest: string): void => {
       const other = this.known.get(index) ?? { digest, path };

@@ -1,4 +1,5 @@
-// Restores one shard from a base and the log after it. If an object is missing or damaged, it tries the other bases.
+// Restores one shard from a base backup and the log entries that follow it. If an object is missing or damaged, the
+// restore tries the other base backups.
 import { appendFile, mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { BackupContent } from "@corvo/replica";
@@ -14,20 +15,23 @@ export interface ShardRestoreOptions<Result> {
   directory: string;
   /** The moment to restore in Unix milliseconds, or Infinity for the latest one. */
   atMs: number;
-  /** The highest log index at which the replay may start. By default, it starts as late as it can. */
+  /**
+   * Only base backups at or below this log index are used. By default, the restore prefers the newest base backup
+   * before `atMs`.
+   */
   baseIndexMax?: number;
-  /** Writes the data directory. */
+  /** Writes the data directory, by loading the base backup `base` and then calling `replay` to apply the log. */
   write(base: BackupFile, replay: BackupContent["replay"]): Promise<Result>;
-  /** Receives the share of the download that has been processed, from 0 to 1. */
+  /** Receives the fraction of the download that has been processed, from 0 to 1. */
   onProgress(share: number): void;
   onWarning(warning: string): void;
 }
 
 const baseFile = "base.tmp";
 
-/** Runs the restore of one shard, and records the damage that it meets and the time that it reaches. */
+/** Restores one shard, and records which objects were damaged and which point in time the restore reached. */
 export class ShardRestore<Result> {
-  /** The damaged objects that were met, whether or not the restore could avoid them. */
+  /** The errors for all damaged objects that the restore found, including those that it was able to work around. */
   readonly damage: ObjectDamaged[] = [];
   /** The time of the restored state. After a failure, it is the latest time that can be restored, or 0 if none is known. */
   timeMs = 0;
@@ -36,18 +40,21 @@ export class ShardRestore<Result> {
 
   async run(): Promise<Result> {
     const { history, atMs, baseIndexMax = Infinity } = this.options;
-    // The status is read first, so that it promises nothing that a running server uploads after the listings.
+    // The status object is read before the other objects are listed. A running server keeps uploading, so a status that
+    // was read later could refer to objects that the listings do not include.
     const status = await history.status().catch((cause) => this.note(cause));
     const bases = await history.bases();
-    // A base that only the status knows has lost its manifest, and trying it reports that.
+    // If the status object names a base backup that is not in the listing, its manifest has been lost. The base backup
+    // is added anyway, so that the attempt to restore it reports the missing manifest.
     if (status?.base && status.base.timeMs > (bases.at(-1)?.timeMs ?? 0)) bases.push(status.base);
     const earlier = bases.filter(({ timeMs }) => timeMs <= atMs).reverse();
     const usable = earlier.filter(({ index }) => index <= baseIndexMax);
     const needed = Math.max(earlier[0]?.index ?? 0, status && status.timeMs <= atMs ? status.index : 0);
     let failure: ObjectDamaged | undefined;
     let brokenIndex = 0;
-    // Bases with the least damage are tried first. The log still has the records that the server's disk damaged later,
-    // so an older base can give a more complete result.
+    // The base backups with the fewest damaged ranges are tried first. An older base backup can give a more complete
+    // result than a newer one, because the uploaded log still has the records that were later damaged on the server's
+    // disk.
     for (const base of usable.toSorted((a, b) => a.damaged - b.damaged)) {
       if (base.index < brokenIndex) continue;
       const log = await history.log(base.index + 1);
@@ -74,7 +81,7 @@ export class ShardRestore<Result> {
         const last = replay.hasStarted ? replay.reached.findLast(({ timeMs }) => timeMs > 0) : undefined;
         if (last === undefined) continue;
         this.timeMs = Math.max(this.timeMs, last.timeMs);
-        // Older bases are skipped, because their replay would need the same damaged object.
+        // Older base backups are skipped, because replaying the log from them would run into the same damaged object.
         brokenIndex = last.index + 1;
       }
     }
@@ -86,7 +93,10 @@ export class ShardRestore<Result> {
     this.damage.push(cause);
   }
 
-  /** Returns the error if the log after a base breaks off before the target. `needed` is an index that it must reach. */
+  /**
+   * Returns an error if the log that follows `base` has a gap before the target time, or ends before the log index
+   * `needed`. Otherwise it returns undefined.
+   */
   private gapAfter(base: Base, log: readonly LogObject[], needed: number, status?: Status): ObjectDamaged | undefined {
     const { history, atMs } = this.options;
     const end = endOfLog(base, log);
@@ -102,7 +112,8 @@ export class ShardRestore<Result> {
     const { atMs, onWarning } = this.options;
     const end = endOfLog(base, log);
     const moments = [base, ...log].filter(({ index }) => index <= end.index);
-    // An object that ends exactly at the target can be followed by more entries of that millisecond.
+    // If an object ends exactly at the target time, the next object can still have entries from the same millisecond.
+    // The replay must therefore reach `enough`, but reads on up to `last`.
     const enough = moments.find(({ timeMs }) => timeMs >= atMs) ?? end;
     const last = moments.find(({ timeMs }) => timeMs > atMs) ?? end;
     if (log.some(({ first, timeMs }) => first > last.index && timeMs > 0 && timeMs < atMs))
@@ -124,7 +135,7 @@ export class ShardRestore<Result> {
     await mkdir(directory, { recursive: true, mode: 0o700 });
     for (const name of await readdir(directory))
       if (name !== lockFile) await rm(join(directory, name), { recursive: true });
-    // A base is read several times, so it is saved to disk first.
+    // The restore reads the base backup several times, so it is downloaded to a temporary file first.
     for await (const [part, content] of download(history, parts)) {
       if (content instanceof ObjectDamaged) throw content;
       await appendFile(join(directory, baseFile), content, { mode: 0o600 });

@@ -15,11 +15,11 @@ import { hasBases, noBackup, overlap, periodsOf, type Timeline } from "./timelin
 export interface TimelineRestore {
   /** The moment to restore, in Unix milliseconds. By default, each shard gets its latest state. */
   atMs?: number;
-  /** The present time, from which the new fencing tokens are derived. */
+  /** The current time in Unix milliseconds. The restored server's fencing tokens start from a value derived from it. */
   nowMs: number;
   logBackend?: "segments" | "level";
   warnings: RestoreWarnings;
-  /** Receives the share of the work that is done, from 0 to 1. */
+  /** Receives the fraction of the work that is done, from 0 to 1. */
   onProgress?: (share: number) => void;
 }
 
@@ -30,13 +30,13 @@ export interface RestoredTimeline extends RestoredBackup {
   timeMs: number;
   /** The ID of the new cluster. */
   clusterId: string;
-  /** Describes each damaged object that the restore could do without. */
+  /** An error message for each damaged object that the restore was able to work around. */
   damagedObjects: string[];
 }
 
 /**
- * Returns the only timeline that contains `atMs`. Without a time, it returns the newest timeline whose server has
- * accepted requests.
+ * Chooses the timeline to restore: the timeline that covers `atMs` or, if `atMs` is not set, the newest timeline whose
+ * server has accepted requests. Throws `BackupError` if no timeline fits, or if several do.
  */
 export async function chooseTimeline(
   bucket: Bucket,
@@ -98,7 +98,7 @@ export async function restoreTimeline(
   const restored: RestoredBackup[] = [];
   const damagedObjects: string[] = [];
   let timeMs = Infinity;
-  // Shard 0 comes last, because it must learn which namespaces the others have.
+  // Shard 0 is restored last, because it needs to know which namespaces the other shards contain.
   for (let shard = shards - 1; shard >= 0; shard--) {
     const directory = shards === 1 ? root : directoryOfShard(root, shard);
     const restore = new ShardRestore({
@@ -128,13 +128,18 @@ export async function restoreTimeline(
     damagedObjects.push(...restore.damage.map(({ message }) => message));
     timeMs = Math.min(timeMs, restore.timeMs);
   }
-  bucket.isPatient = false; // A takeover follows, for which an outage of the bucket must not count as another server's silence.
+  // Long retries are turned off again, because `--restore-if-empty` next checks that no other server has written to the
+  // bucket. If that check waited out an outage, a running server that could not write would seem to be gone.
+  bucket.isPatient = false;
   if (shards > 1) await noteShards(root, shards);
   if (request.atMs === undefined) await noteSource(root, restored);
   return { ...together(restored), timeline: number, shards, timeMs, clusterId, damagedObjects };
 }
 
-/** Adds to an error's hint the latest time up to `reachedMs` that all shards have. */
+/**
+ * Extends the error's hint with a time that the operator can restore instead. That is the latest time, no later than
+ * `reachedMs`, that the backup covers for all shards.
+ */
 async function withLatestTime(error: ObjectDamaged, timeline: Timeline, reachedMs: number): Promise<BackupError> {
   const period = (await periodsOf(timeline)).findLast(({ fromMs }) => fromMs <= reachedMs);
   if (period === undefined) return error;

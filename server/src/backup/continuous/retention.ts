@@ -1,5 +1,5 @@
-// Deletes the objects that no restore within the retention period needs. Manifests go first, so an interrupted deletion never
-// leaves a base that looks complete and is not.
+// Deletes the objects that are not needed to restore any time within the retention period. A base backup's manifest is
+// deleted before its parts, so an interrupted deletion never leaves an incomplete base backup that looks complete.
 import { type Base, type ShardHistory, sortable } from "./history.js";
 import { claimPath, overlap, silenceMs, type Timeline } from "./timelines.js";
 
@@ -9,7 +9,7 @@ async function pathsIn({ bucket, folder }: ShardHistory, kind: string, before?: 
   return (await bucket.list(`${folder}/${kind}`, { before })).map(({ name }) => `${folder}/${kind}/${name}`);
 }
 
-/** Returns the bases whose parts all exist, oldest first. */
+/** Returns the base backups that have all of their parts in the bucket, oldest first. */
 export async function completeBases(history: ShardHistory): Promise<Base[]> {
   const bases = await history.bases();
   const parts = new Set(await pathsIn(history, "parts"));
@@ -17,8 +17,8 @@ export async function completeBases(history: ShardHistory): Promise<Base[]> {
 }
 
 /**
- * Keeps the newest complete base from before the retention period, and everything after it. Parts without a manifest are
- * deleted a day after their upload began.
+ * Deletes a shard's expired objects. It keeps the newest complete base backup from before the retention period, and
+ * everything after it. Parts left by an unfinished upload are deleted a day after that upload began.
  */
 export async function pruneShard(history: ShardHistory, nowMs: number, retentionMs: number): Promise<void> {
   const { bucket } = history;
@@ -37,9 +37,10 @@ export async function pruneShard(history: ShardHistory, nowMs: number, retention
 }
 
 /**
- * Applies retention to the earlier timelines. One is deleted entirely when `own` has had complete bases that are newer than its
- * last write for the whole retention period. Later timelines are never touched, because `own` may be an outdated directory that
- * someone has started by mistake.
+ * Deletes expired objects from the timelines that precede `own`, this cluster's timeline. An earlier timeline is
+ * deleted entirely once every shard of `own` has a complete base backup that is newer than that timeline's last write
+ * and older than the retention period. Later timelines are never touched, because this server may have been started by
+ * mistake on an outdated data directory.
  */
 export async function pruneEarlier(
   own: Timeline,
@@ -53,7 +54,9 @@ export async function pruneEarlier(
   const bases = await Promise.all(own.shards.map(completeBases));
   for (const other of others) {
     const replacesOther = ({ timeMs }: Base): boolean => other.writtenMs <= timeMs && timeMs <= startMs;
-    // A server that still runs applies its own retention, and needs some time to show that it has outlived the claim.
+    // The other timeline is pruned only if its server is gone, because a running server prunes its own timeline. Unless
+    // that server shut down cleanly, it gets `silenceMs` after the start of our timeline to show that it is still
+    // writing.
     const hasEnded = !overlap(own, other) && (other.isStopped || nowMs >= own.claim.createdMs + silenceMs);
     if (bases.every((ofShard) => ofShard.some(replacesOther))) await deleteTimeline(other);
     else if (hasEnded) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);

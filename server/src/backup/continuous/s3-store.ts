@@ -1,5 +1,5 @@
-// Keeps a backup's objects in Amazon S3 or a compatible service. Its libraries are loaded on first use, so a server without
-// a bucket does not pay for them.
+// Keeps a backup's objects in Amazon S3 or a compatible service. The AWS and XML libraries are loaded on first use, so
+// a server that does not use S3 never loads them.
 import { subtle } from "node:crypto";
 import { type Clock, sleepOrAbort } from "@corvo/protocol";
 import type { BucketOptions } from "../../config/backup-flags.js";
@@ -137,7 +137,8 @@ export class S3Store implements ObjectStore {
     try {
       return await withTimeLimit(credentials(), this.clock, credentialsMsMax, "finding the AWS credentials timed out");
     } catch (cause) {
-      this.loaded = undefined; // The same provider would wait for the same request again.
+      // The credentials provider is discarded, because it would otherwise wait for the same stuck request again.
+      this.loaded = undefined;
       throw cause;
     }
   }

@@ -1,5 +1,6 @@
-// A recovery, or a restore of the latest state, is meant to continue where another cluster has ended. Its data directory notes
-// how much of that cluster's log it has, so that it cannot become the newest timeline while the bucket has later changes.
+// Checks that a restored or recovered data directory is not missing changes that are in the backup. Such a directory is
+// meant to continue where an old cluster (its source) ended, so it records how much of that cluster's Raft log it
+// contains. If the bucket has later entries, the server must not start a new timeline, which would hide those entries.
 import { join } from "node:path";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { ServerOptions } from "../../config/options.js";
@@ -10,8 +11,9 @@ import { decodeLog } from "./history.js";
 import { readTimelines, type Timeline } from "./timelines.js";
 
 /**
- * Throws `BackupError` unless the bucket confirms that a recovered or restored directory has all of its source's changes. Call it
- * before the node accepts requests or other nodes, because a node that joins does not know the source.
+ * Throws `BackupError` unless the bucket confirms that a recovered or restored data directory has all changes of the
+ * cluster that it came from. Call it before the node accepts requests or lets other nodes join, because a joining node
+ * does not know about the old cluster and cannot make this check.
  */
 export async function checkSourceAtStart(
   { dataDir, clock }: ServerOptions,
@@ -49,7 +51,8 @@ export async function assertContinuesSource(root: string, timelines: readonly Ti
     const last = log.sort((a, b) => a.index - b.index).at(-1);
     const bytes = last && (await history.bucket.get(last.path).catch(ignoreDamage));
     const index = Math.max(status?.index ?? 0, last?.index ?? 0, (await history.bases()).at(-1)?.index ?? 0);
-    // A former leader's log can be longer than the bucket's, and still lack the entries of a later term.
+    // Terms are compared as well as indexes, because a former leader's log can be longer than the log in the bucket and
+    // still lack the entries of a later term.
     const term = (bytes ? decodeLog(last, bytes).entries.at(-1) : status?.span)?.term ?? 0;
     if (index > own.index || term > own.term)
       throw new HistoryDiffers(

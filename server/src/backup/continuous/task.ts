@@ -1,7 +1,11 @@
-// A piece of the backup's background work. It never runs twice at once, and backs off after a failure.
+// Runs a recurring background task of the continuous backup. A task never runs concurrently with itself, and backs off
+// after a failure.
 import type { Clock } from "@corvo/protocol";
 
-/** Runs one function whenever it is polled and its pause has passed, and remembers its last error. */
+/**
+ * Runs the function `work` when `poll` is called, unless it is still running or the pause after its last run has not
+ * yet passed. It also remembers the last run's error.
+ */
 export class Task {
   /** The current run. It never rejects. */
   running: Promise<void> | undefined;
@@ -22,7 +26,7 @@ export class Task {
     if (this.clock.monotonicMs() >= this.dueMs) this.running ??= this.runOnce();
   }
 
-  /** Waits for the current run, and then runs again, even during a pause. */
+  /** Waits for the current run to finish, and then runs the task again, even if the next run is not due yet. */
   async run(): Promise<void> {
     await this.running;
     await (this.running ??= this.runOnce());

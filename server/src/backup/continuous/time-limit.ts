@@ -1,4 +1,5 @@
-// Limits the wait for work that cannot be cancelled. A base whose upload hangs would keep its shard from freeing disk space.
+// Puts a timeout on work that cannot be cancelled. Without it, the upload of a base backup could hang forever, and a
+// shard cannot free disk space during that upload.
 import type { Clock } from "@corvo/protocol";
 
 /** Settles like `work`, or rejects with `message` after `limitMs`. */

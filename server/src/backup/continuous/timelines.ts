@@ -10,33 +10,42 @@ export interface Claim {
   clusterId: string;
   shards: number;
   createdMs: number;
-  /** Whether `--restore-if-empty` made this claim. Single servers on earlier timelines then stop accepting writes. */
+  /**
+   * Whether the server created this timeline through `--restore-if-empty`. Standalone servers on earlier timelines stop
+   * accepting writes when they see such a claim.
+   */
   isTakeover: boolean;
   /**
-   * It is true while a single server that began with an empty directory waits for its first bases. That server has accepted no
-   * requests, so nothing is lost with the timeline if it dies.
+   * True while a standalone server that started with an empty data directory is uploading its first base backups. That
+   * server has not accepted any requests yet, so if it dies, this timeline can be ignored without losing data.
    */
   isStarting: boolean;
-  /** The `writtenMs` of each earlier timeline at the time of this claim, by number. */
+  /**
+   * The time of each earlier timeline's last write (its `writtenMs`) as seen when this claim was made, keyed by
+   * timeline number. `overlap` uses it to detect later writes.
+   */
   earlier: Record<number, number>;
-  /** The cluster IDs of all earlier timelines, including deleted ones. None of them may claim a timeline again. */
+  /**
+   * The cluster IDs of all earlier timelines, including deleted timelines. These clusters have been replaced, and may
+   * not start another timeline.
+   */
   formerClusterIds: string[];
 }
 
-/** A timeline as it was when it was read. */
+/** Describes one timeline (one cluster's history in the bucket) at the time that it was read. */
 export interface Timeline {
   claim: Claim;
   shards: ShardHistory[];
   /** Each shard's status, or undefined if it is missing or damaged. */
   statuses: (Status | undefined)[];
-  /** When its server last wrote a status, by that server's clock. */
+  /** When the timeline's server last wrote a status object, in Unix milliseconds by that server's clock. */
   writtenMs: number;
   isStopped: boolean;
 }
 
-/** How often each shard's leader rewrites its status. */
+/** How often each shard's leader rewrites the shard's status object in the bucket. */
 export const statusIntervalMs = 15_000;
-/** A server whose status has not changed for this long is considered gone. */
+/** A server is considered gone if its status objects in the bucket have not changed for this long. */
 export const silenceMs = 60_000;
 
 const padded = (number: number): string => String(number).padStart(6, "0");
@@ -63,12 +72,18 @@ export async function readTimeline(bucket: Bucket, number: number): Promise<Time
   return { claim, shards, statuses, writtenMs, isStopped: statuses.every((status) => status?.isStopped) };
 }
 
-/** Reads all timelines, oldest first. A status without its claim is an error, so that no timeline is overlooked. */
+/**
+ * Reads all timelines, oldest first. Throws if a timeline has status objects but no claim object, so that a damaged
+ * timeline is never silently overlooked.
+ */
 export async function readTimelines(bucket: Bucket): Promise<Timeline[]> {
   return Promise.all((await timelineNumbers(bucket)).map((number) => readTimeline(bucket, number)));
 }
 
-/** Claims the number after `known`. Resolves to undefined if another cluster was faster. Throws `HistoryDiffers` for a former cluster. */
+/**
+ * Claims the next timeline number after those in `known`. Resolves to undefined if another cluster claimed that number
+ * first. Throws `HistoryDiffers` if this cluster has already been replaced by a later timeline.
+ */
 export async function claimNext(
   bucket: Bucket,
   known: readonly Timeline[],
@@ -80,25 +95,32 @@ export async function claimNext(
   const number = (last?.number ?? 0) + 1;
   const earlier = Object.fromEntries(known.map(({ claim, writtenMs }) => [claim.number, writtenMs]));
   await bucket.putJson(claimPath(number), { ...own, number, earlier, formerClusterIds }, true);
-  // The write also fails if another node of this cluster has won, or if it was retried after a lost response.
+  // The claim is read back to see who won. The conditional write's result is not enough, because it also fails if
+  // another node of this cluster wrote the claim first, or if it was retried after a lost response.
   const winner = await bucket.getJson<Claim>(claimPath(number));
   return winner.clusterId === own.clusterId ? winner : undefined;
 }
 
-/** Reports whether the older of two timelines was still written after the newer one began. It compares no clocks. */
+/**
+ * Reports whether the older of two timelines was still being written after the newer timeline began. Both compared
+ * times come from the older timeline's server, so clock skew between the servers does not matter.
+ */
 export function overlap(a: Timeline, b: Timeline): boolean {
   const [older, newer] = a.claim.number < b.claim.number ? [a, b] : [b, a];
   return a !== b && older.writtenMs > (newer.claim.earlier[older.claim.number] ?? 0);
 }
 
-/** Reports whether every shard has had a base. Before that, nothing can be restored from the timeline. */
+/** Reports whether every shard has uploaded a base backup. Until then, nothing can be restored from the timeline. */
 export async function hasBases({ shards, statuses }: Timeline): Promise<boolean> {
   for (const [shard, history] of shards.entries())
     if (statuses[shard]?.base === undefined && (await history.bases()).length === 0) return false;
   return true;
 }
 
-/** Reports whether any of the timelines has data, or should have. */
+/**
+ * Reports whether any timeline counts as a backup, either because every shard has a base backup, or because its server
+ * finished starting and may have accepted writes.
+ */
 export async function hasBackup(timelines: readonly Timeline[]): Promise<boolean> {
   for (const one of timelines) if (!one.claim.isStarting || (await hasBases(one))) return true;
   return false;

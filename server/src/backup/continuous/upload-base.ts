@@ -1,5 +1,5 @@
-// Uploads a base: one shard's backup file, cut into objects. A shard reclaims no disk space meanwhile, so the first part that
-// cannot be uploaded for a minute ends the attempt.
+// Uploads a base backup, which is one shard's backup file split into several objects. The shard cannot reclaim disk
+// space during the upload, so the attempt is abandoned if any part keeps failing for a minute.
 import { randomBytes } from "node:crypto";
 import { openBackup } from "@corvo/storage";
 import type { Shard } from "../../shards/shard.js";
@@ -19,7 +19,8 @@ export async function uploadBase(
   let isComplete = false;
   try {
     let piece = await backup.next();
-    // The base has the time at which its snapshot began, because it lacks what was applied while that was written.
+    // The base backup is dated at the start of its snapshot, because it does not include entries that were applied
+    // while the snapshot was being written.
     base.timeMs = Math.max(startMs, shard.snapshotter.cutLogTimeMs);
     while (piece !== undefined) {
       const buffer = Buffer.allocUnsafeSlow(objectBytes);
@@ -43,7 +44,10 @@ export async function uploadBase(
   return { base, omitsRepairable: backup.omitsRepairable() };
 }
 
-/** Frees the space of a failed attempt. Its manifest can exist if only the response was lost. */
+/**
+ * Deletes the objects of a failed upload. That includes the manifest, which may have been written even though the
+ * response was lost.
+ */
 async function discard(history: ShardHistory, base: Base): Promise<void> {
   await history.bucket.delete([history.manifestPath(base)]);
   await history.bucket.delete(history.partPaths(base));

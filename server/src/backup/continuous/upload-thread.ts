@@ -1,6 +1,6 @@
-// Hands large objects to a thread, which compresses, encrypts and uploads them. Node's asynchronous functions for these steps
-// copy an object about six times on the calling thread, and that time would be lost to requests. The thread starts with the
-// first large object, so a quiet server does not pay for its memory.
+// Hands large objects to a worker thread, which compresses, encrypts and uploads them. Even Node's asynchronous
+// functions for these steps copy an object about six times on the calling thread, which would delay requests on the
+// main thread. The worker thread starts with the first large object, so a quiet server does not spend memory on it.
 import { Worker } from "node:worker_threads";
 import type { BucketOptions } from "../../config/backup-flags.js";
 import { BackupError } from "./errors.js";
@@ -30,8 +30,9 @@ export class UploadThread {
   constructor(private readonly options: BucketOptions) {}
 
   /**
-   * Starts the thread unless it is running, and reports whether it can take an object now. Its start takes seconds on a busy
-   * machine, and a log object that waited for it would be lost with the disk.
+   * Starts the thread if it is not running, and reports whether it is ready to upload. Callers should upload on the
+   * main thread instead of waiting. The thread can take seconds to start on a busy machine, and changes that are not
+   * yet uploaded would be lost if the disk failed.
    */
   prepare(): boolean {
     this.worker ??= this.start();

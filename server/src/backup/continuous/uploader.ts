@@ -1,8 +1,10 @@
-// Keeps one shard's history in the bucket up to date. The shard's leader uploads the log, writes bases and applies retention,
-// in three tasks that do not wait for each other. A follower only reads the status, to learn how much of its log it must keep.
+// Keeps one shard's continuous backup up to date. The shard's leader runs three independent tasks: uploading the Raft
+// log, uploading base backups (full copies of the shard), and deleting expired objects. A follower only reads the
+// backup's status object, to learn how much of its own log it must keep.
 //
-// Entries are read back from the log on disk, so no request waits for the bucket and nothing piles up in memory. Only committed
-// entries are uploaded. They are the same on every node, so it does no harm if a former leader is still uploading.
+// Entries are read back from the log on disk, so no request waits for the bucket and nothing piles up in memory. Only
+// committed entries are uploaded. They are the same on every node, so it does no harm if a former leader is still
+// uploading.
 import { type Clock, EntryReader, Verb } from "@corvo/protocol";
 import type { TermSpan } from "@corvo/raft";
 import { LogDamaged, type LoggedEntry } from "@corvo/storage";
@@ -26,20 +28,32 @@ import { Task } from "./task.js";
 import { silenceMs, statusIntervalMs } from "./timelines.js";
 import { uploadBase } from "./upload-base.js";
 
-/** What a leader knows about the bucket. It is read again in each Raft term. */
+/**
+ * The leader's record of how far this shard's backup has progressed. It is reloaded from the bucket in each new Raft
+ * term.
+ */
 interface Position {
   readonly term: number;
   readonly history: ShardHistory;
   /** The end of the uploaded log, and the digest of its last entry. */
   uploaded: Moment & { digest?: string };
-  /** The latest moment that can be restored. It falls behind `uploaded` while a base is needed. */
+  /**
+   * The latest point that can be restored. It stops advancing with `uploaded` while the backup is waiting for a new
+   * base backup.
+   */
   restorable: Moment;
-  /** After a gap in the uploaded log, nothing newer can be restored until there is a base with at least this index. */
+  /**
+   * Set when a new base backup is needed, for example after a gap in the uploaded log. Nothing newer can be restored
+   * until a base backup with at least this log index has been uploaded.
+   */
   needsBaseFrom?: number;
   base?: Base;
-  /** The number of damaged ranges that this node knew of after writing `base`. It is undefined if it has only found that base. */
+  /**
+   * The number of damaged archive ranges that this node knew of when it finished uploading `base`. It is undefined if
+   * the node found `base` in the bucket instead of uploading it.
+   */
   damageAtBase?: number;
-  /** The size of the log since `base`. */
+  /** The number of log bytes that have been uploaded since `base`. */
   logBytes: number;
 }
 
@@ -47,21 +61,33 @@ export interface UploaderDeps {
   shard: Shard;
   options: BackupOptions;
   clock: Clock;
-  /** Resolves to the shard's history. Rejects if this server must not write to it. */
+  /**
+   * Resolves to the object that reads and writes this shard's backup. Rejects if this server must not write to the
+   * backup.
+   */
   history(): Promise<ShardHistory>;
   onBase(): Promise<void>;
   /** Returns the longest `--backup-retention` of any node. */
   retentionMs(): number;
 }
 
-/** A base whose time is further in the future was written with a wrong clock, so its age is unknown. */
+/**
+ * If a base backup is dated more than this far in the future, it was written with a wrong clock. Its age is then
+ * unknown, so a new base backup is uploaded.
+ */
 const clockSkewMsMax = 60_000;
-/** A base that lacks repaired records is replaced at this age, so that a failing disk does not cause one base after another. */
+/**
+ * When damaged records that are missing from a base backup have been repaired, a new base backup is uploaded, but only
+ * once the old one is this many milliseconds old. The delay keeps a failing disk from causing constant uploads.
+ */
 const damagedBaseMs = 600_000;
 
 export const upkeepPauses = { afterSuccessMs: 3_600_000, afterFailureMsMax: 600_000 };
 
-/** Uploads one shard's log and bases while this node leads the shard, and tracks how far the backup is behind. */
+/**
+ * Uploads one shard's Raft log and base backups while this node leads the shard, and tracks how far the backup is
+ * behind.
+ */
 export class Uploader {
   readonly log: Task;
   readonly base: Task;
@@ -69,11 +95,17 @@ export class Uploader {
   private position: Position | undefined;
   /** Everything that was applied before this time, in Unix milliseconds, can be restored. */
   private safeMs: number;
-  /** The monotonic time at which the status is next written or, on a follower, read. */
+  /** The monotonic time at which the leader next writes the status object, or at which a follower next reads it. */
   private statusDueMs = 0;
-  /** The last status that a follower has read, and the monotonic time at which it first did. */
+  /**
+   * On a follower, the `writtenMs` of the latest status object, and the monotonic time at which the follower first saw
+   * that value. The follower uses them to notice that no leader is writing to the backup.
+   */
   private seen: { writtenMs?: number; sinceMs: number } | undefined;
-  /** The number of the engine's last event at the last upload. */
+  /**
+   * The sequence number of the engine's latest event at the previous upload. If it is unchanged, no events have
+   * occurred since then.
+   */
   private lastEvent = -1;
   private readonly reader = new EntryReader();
 
@@ -93,7 +125,10 @@ export class Uploader {
     return this.log.error ?? (this.leads ? (this.base.error ?? this.upkeep.error) : undefined);
   }
 
-  /** The age of the oldest change that cannot be restored yet, too high by at most one interval. It is 0 on a follower. */
+  /**
+   * The age in milliseconds of the oldest change that cannot be restored yet. It can overestimate by up to one
+   * `--backup-interval`, and is 0 on a follower.
+   */
   get lagMs(): number {
     return this.leads && !this.isCurrent ? Math.max(0, this.nowMs() - this.safeMs) : 0;
   }
@@ -102,7 +137,7 @@ export class Uploader {
     return this.position?.needsBaseFrom !== undefined;
   }
 
-  /** Whether the bucket is known to have no base of this shard at all. */
+  /** Whether the bucket is known to contain no base backup of this shard yet. */
   get needsFirstBase(): boolean {
     return this.needsBase && this.position?.base === undefined;
   }
@@ -137,7 +172,10 @@ export class Uploader {
     await this.writeStatus(position, true);
   }
 
-  /** Reads the clock that stamps log entries. The result is never earlier than an applied entry. */
+  /**
+   * Returns the current time in Unix milliseconds, by the clock that timestamps log entries. The result is never
+   * earlier than the time of an applied entry.
+   */
   private nowMs(): number {
     const { shard, clock } = this.deps;
     return Math.ceil(Math.max((shard.membership?.clock ?? clock).nowMs(), shard.replica.engine.logTimeMs));
@@ -170,10 +208,13 @@ export class Uploader {
   private async lead(): Promise<void> {
     const { shard, options } = this.deps;
     const position = await this.locate();
-    // Retention comes first, because a full bucket fails every upload. It would delete the parts of a very slow base, though.
+    // Expired objects are deleted before uploading, because every upload fails if the bucket is full. The deletion is
+    // skipped while a required base backup is being uploaded, because it could mistake the parts of a very slow upload
+    // for leftovers.
     if (!this.needsBase || this.base.running === undefined) this.upkeep.poll();
     const { isStatusDue } = this;
-    // No upload is postponed after a snapshot, because an erasure may be waiting to delete the log.
+    // The upload is not postponed if the latest snapshot is ahead of the uploaded log. A request to erase data may be
+    // waiting to delete those log entries, which must be uploaded first.
     const mayPostpone = !isStatusDue && (shard.snapshotter.latest?.index ?? 0) <= position.uploaded.index;
     await this.uploadLog(position, mayPostpone);
     if (isStatusDue) await this.writeStatus(position);
@@ -185,7 +226,10 @@ export class Uploader {
     else this.base.error = undefined;
   }
 
-  /** Finds out where the bucket's history ends. Throws `HistoryDiffers` if this node's log does not continue it. */
+  /**
+   * Finds out where this shard's log in the bucket ends. Throws `HistoryDiffers` if the bucket has entries that this
+   * node's log lacks or contradicts.
+   */
   private async locate(): Promise<Position> {
     const { raft, replica, snapshotter, membership } = this.deps.shard;
     const history = await this.deps.history();
@@ -193,7 +237,8 @@ export class Uploader {
     if (this.position?.term === term) return this.position;
     const [status, bases] = await Promise.all([history.status().catch(ignoreDamage), history.bases()]);
     const base = bases.at(-1);
-    // Starting from the status avoids listing a whole day of log objects.
+    // The listing starts at the log index in the status object, which avoids listing up to a day of log objects since
+    // the last base backup.
     const start = (status?.base && status) ?? base ?? { index: 0, timeMs: 0 };
     const log = await history.log(start.index);
     const end = endOfLog(start, log);
@@ -229,8 +274,10 @@ export class Uploader {
   private assertHasApplied(span: TermSpan): void {
     const { raft, replica, membership } = this.deps.shard;
     const own = raft.summaryThrough(replica.engine.appliedIndex);
-    // A cluster's node forgets its terms when it gets a copy. A single server does so only after hundreds of starts without an
-    // upload, which is what happens when a supervisor keeps restarting it after this very error.
+    // If this node no longer remembers the Raft term in `span`, it cannot compare its log with the backup. That is
+    // accepted on a cluster node, which forgets its term history when it gets a copy of the leader's data. A standalone
+    // server only forgets terms after hundreds of starts without an upload. That happens when a supervisor keeps
+    // restarting it after `HistoryDiffers`, so the error must still be thrown.
     const isUnknown = own.hasForgotten(span) && !membership?.hasPeers;
     if (isUnknown || own.compare(span) !== "contains") throw new HistoryDiffers(span.lastIndex);
   }
@@ -250,7 +297,10 @@ export class Uploader {
     return undefined;
   }
 
-  /** Continues from the present with a new base. `reason` says why the entries before that are left out. */
+  /**
+   * Skips the log entries that have not been uploaded, continues from the last applied entry, and requests a new base
+   * backup to cover the gap. `reason` explains the gap in a logged warning.
+   */
   private startOver(position: Position, reason?: string): void {
     const index = this.deps.shard.replica.engine.appliedIndex;
     position.uploaded = { index, timeMs: this.nowMs() };
@@ -263,7 +313,10 @@ export class Uploader {
       this.deps.shard.log.warn("the continuous backup has a gap, and needs a new base", { reason });
   }
 
-  /** Uploads all applied entries. With `mayPostpone`, ticks that had no effect wait for a later call. */
+  /**
+   * Uploads all applied entries that are not yet in the bucket. With `mayPostpone`, the final upload is left for a
+   * later call if it would contain only `TICK` commands that produced no events.
+   */
   private async uploadLog(position: Position, mayPostpone: boolean): Promise<void> {
     const { shard, options } = this.deps;
     const { log } = shard.stores;
@@ -301,7 +354,10 @@ export class Uploader {
     return hasCommands(entry) && this.reader.read(entry.data).count === 1 && this.reader.command(0).verb === Verb.TICK;
   }
 
-  /** Uploads one log object. `untilMs` is a time at which the shard had not yet applied any later entry. */
+  /**
+   * Uploads one log object. If `untilMs` is given, the shard had applied no later entries by that time, so the backup
+   * is complete up to then.
+   */
   private async put(position: Position, content: LogContent, untilMs?: number): Promise<void> {
     // The object's name takes its time from the log and not from the clock. Otherwise a leader that has been replaced
     // without knowing it would claim to cover too long a period.
@@ -332,7 +388,8 @@ export class Uploader {
     const { clock } = this.deps;
     const status: Status = { ...restorable, span, base, logBytes, isStopped, writtenMs: clock.nowMs() };
     await history.bucket.putJson(history.statusPath, status);
-    // A base that was finished meanwhile belongs in the status at once.
+    // The next status write is delayed only if `base` is still the newest base backup. If another finished uploading
+    // during this write, the status must be rewritten at once to include it.
     if (base === this.position?.base) this.statusDueMs = clock.monotonicMs() + statusIntervalMs;
   }
 
@@ -351,11 +408,15 @@ export class Uploader {
     this.reach(position, position.uploaded);
     this.statusDueMs = 0;
     shard.log.info("uploaded a base for the continuous backup", { log_index: base.index, objects: base.parts });
-    // As with a backup file, a base does not count as the last backup while a better one is possible.
+    // As with a backup file, a base backup does not update the time of the last backup if it lacks damaged records that
+    // may still be repaired.
     if (!omitsRepairable) await this.deps.onBase();
   }
 
-  /** Applies retention, and asks for a new base if someone has deleted an object that the latest state needs. */
+  /**
+   * Deletes expired objects. It also requests a new base backup if someone has deleted an object that is needed to
+   * restore the latest state.
+   */
   private async pruneAndCheck(): Promise<void> {
     const { position } = this;
     if (position === undefined) return;

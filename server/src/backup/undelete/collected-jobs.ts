@@ -1,5 +1,5 @@
-// Keeps the jobs that `corvo undelete` has chosen, with their copies and their outcomes. There can be millions of them, so
-// they are in a temporary database.
+// Stores the jobs that an undelete has selected, along with an encoded copy of each job and the outcome of restoring
+// it. There can be millions of jobs, so they are kept in a temporary SQLite database.
 
 import { jobStateNames, type OfferedJob, undeleteHoldReasons } from "@corvo/engine";
 import { UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
@@ -14,7 +14,10 @@ export interface CollectedJob {
   endedMs: number;
 }
 
-/** What has become of a job, as in `UndeletedJob`. `state` is empty if the job was skipped. */
+/**
+ * The result of undeleting one job, as in the `UndeletedJob` message. `state` is the job's new state, or empty if the
+ * job was skipped.
+ */
 export interface Outcome {
   jobId: string;
   state: string;
@@ -22,7 +25,10 @@ export interface Outcome {
 }
 
 interface UndeleteSummary {
-  /** The jobs by their state before the deletion and their `outcome`, which is their new state or empty. */
+  /**
+   * Job counts, grouped by namespace, queue, `state` and `outcome`. `state` is the state before the deletion. `outcome`
+   * is the state after the undelete, or empty for skipped jobs.
+   */
   groups: {
     namespace: string;
     queue: string;
@@ -32,13 +38,19 @@ interface UndeleteSummary {
     firstDeletedMs: number;
     lastDeletedMs: number;
   }[];
-  /** Each kind of note, with the text and the ID of its first job. */
+  /**
+   * One entry for each kind of note about the outcomes, with a sample text, the number of jobs that have such a note,
+   * and the first job's ID.
+   */
   notes: { note: string; jobs: number; jobId: string }[];
 }
 
 const batchJobsMax = 500;
 const batchBytesMax = 512 * 1024;
-/** The largest copy that fits into a request, where Base64 makes it a third longer. */
+/**
+ * The maximum size of an encoded job, in bytes. It must fit into one request after Base64 encoding has made it a third
+ * longer.
+ */
 const copyBytesMax = (limits.messageBytesMax * 3) / 4 - 1024;
 
 /** Stores the chosen jobs in SQLite, and lists them in batches and as a summary. */
@@ -53,7 +65,10 @@ export class CollectedJobs {
     db.function("kindOfNote", (note) => String(note).replace(/job_\w+|"[^"]*"/g, ""));
   }
 
-  /** Adds a job with the outcome that it has if its copy is outdated. */
+  /**
+   * Adds a job with a provisional outcome. That outcome assumes that the backup's copy may be outdated, so an
+   * unfinished job would come back as held.
+   */
   add(job: OfferedJob, shard: number): void {
     const { seq, namespace, queue, endedMs, deletedMs } = job;
     const [jobId, state, copy] = [formatJobId(job.createdMs, seq), jobStateNames[job.state], job.copy()];
@@ -80,8 +95,9 @@ export class CollectedJobs {
   }
 
   /**
-   * Lists a namespace's jobs in the order in which they must come back. Finished jobs are first, because unfinished ones may
-   * depend on them. The order of their IDs puts a job after its dependencies and its parent.
+   * Yields a namespace's jobs in batches, in the order in which they must be restored. Finished jobs come first,
+   * because unfinished jobs may depend on them. Within each group, jobs are ordered by sequence number, which puts a
+   * job after its dependencies and its parent.
    */
   *batches(namespace: string): Iterable<CollectedJob[]> {
     const page = this.sql(`
@@ -102,7 +118,7 @@ export class CollectedJobs {
       }
   }
 
-  /** Returns the copies of those among the jobs that have one. */
+  /** Returns the encoded copies of the given jobs. Jobs without a stored copy are skipped. */
   copiesOf(jobs: readonly CollectedJob[]): Uint8Array[] {
     const select = this.sql("SELECT copy FROM copies WHERE seq = ?").pluck();
     return jobs.flatMap(({ seq }) => select.all(seq) as Uint8Array[]);

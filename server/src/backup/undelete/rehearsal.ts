@@ -1,5 +1,6 @@
-// Lets the engine that has replayed a backup stand in for the live server. That gives `corvo undelete` its preview, and a copy
-// that would break an invariant stops the command instead of the server.
+// Performs a dry run of an undelete against the local engine that has replayed the backup, instead of against the live
+// server. The dry run produces the preview. It also means that a job copy which breaks an engine invariant crashes the
+// CLI command, and not the server.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { Engine } from "@corvo/engine";
@@ -25,7 +26,8 @@ export function rehearsal(engine: Engine, archive: ScratchArchive, nowMs: number
     const command = { verb: Verb.UNDELETE, flags: 0, namespace, principal: "", requestHash: undefined, body };
     const facts = await finishedFacts(archive, engine.lookupsOfUndelete(body));
     const outcome = apply(engine, finishedCommand(command, undefined, facts), nowMs);
-    // Each entry frees some of the cleared jobs that are still in the way.
+    // `OVERLOADED` means that the engine has not yet freed the jobs of a cleared queue. Each log entry frees some of
+    // them, so reporting that no copies were handled makes the caller retry.
     if (isRefusal(outcome) && outcome.reason === "OVERLOADED") return { handled: 0, jobs: [], knownIndex };
     if (isRefusal(outcome)) throw new Error(`The rehearsal has failed. ${outcome.message}`);
     const response = fromBinary(UndeleteJobsResponseSchema, outcome);

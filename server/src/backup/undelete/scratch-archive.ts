@@ -1,5 +1,6 @@
-// The archive of an engine that replays a backup for `corvo undelete`. A deleted queue's jobs must be copied in the middle of
-// a log entry, so unlike the real archive, this one can list its records synchronously.
+// A temporary archive of finished jobs, for the engine that replays a backup during an undelete. Unlike the real
+// archive, it can list its records synchronously. That is needed because a deleted queue's jobs must be copied while
+// the log entry that deletes them is being applied.
 
 import type { ArchivePlace } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
@@ -23,8 +24,8 @@ export class ScratchArchive {
   private readonly select: Statement<[number], Row>;
 
   /**
-   * Replaces the database's previous archive. Rows for large values have no queue, and indexes are built only when they
-   * are needed.
+   * Creates an empty `archive` table, replacing any previous table. A row holds either a job or a large value, and
+   * `queue` is null for values. Indexes are created only when they are first needed.
    */
   constructor(private readonly db: Database) {
     db.exec("DROP TABLE IF EXISTS archive; CREATE TABLE archive(key INTEGER PRIMARY KEY, seq, queue, bytes)");
@@ -47,14 +48,17 @@ export class ScratchArchive {
     return this.select.get(keyOf(place))?.bytes;
   }
 
-  /** Lists the records with a full queue name. It reads one at a time, so that the caller can write to the database. */
+  /**
+   * Yields the records of one queue, given by its full name. It runs a separate query for each record, so that the
+   * caller can write to the database in between.
+   */
   *recordsOf(queue: string): Iterable<ArchivedRecord> {
     this.db.exec("CREATE INDEX IF NOT EXISTS archive_queue ON archive(queue)");
     const next = this.db.prepare<unknown[], Row>("SELECT * FROM archive WHERE queue = ? AND key > ? ORDER BY key");
     for (let row = next.get(queue, 0); row !== undefined; row = next.get(queue, row.key)) yield recordOf(row);
   }
 
-  /** Visits the newest record of each of these jobs that has one. */
+  /** Calls `visit` with the newest archived record of each job in `seqs`. Jobs without a record are skipped. */
   async findEach(seqs: readonly number[], visit: (record: ArchivedRecord) => unknown): Promise<void> {
     if (seqs.length > 0) this.db.exec("CREATE INDEX IF NOT EXISTS archive_seq ON archive(seq)");
     const newest = this.db.prepare<[number], Row>(

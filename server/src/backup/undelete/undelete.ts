@@ -1,6 +1,6 @@
-// What `corvo undelete` does. It loads a backup into an engine in the CLI's own process, collects copies of the chosen jobs,
-// drops those that the live server still has, and sends it the others. That engine has no timers and sends nothing, and the
-// live server needs neither memory nor disk space for the backup.
+// Implements the undelete command. It loads a backup into an engine inside the CLI process, and collects copies of the
+// selected jobs. It then discards the jobs that the live server still has, and sends the rest to the server. The local
+// engine runs no timers and makes no requests, and the live server needs neither memory nor disk space for the backup.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -26,7 +26,10 @@ import { type CollectedJob, CollectedJobs } from "./collected-jobs.js";
 import { rehearsal, type SendCopies } from "./rehearsal.js";
 import { ScratchArchive } from "./scratch-archive.js";
 
-/** The methods of `UndeleteService`, and what `FindMissingJobs` said about the server when the command began. */
+/**
+ * A client for the live server's `UndeleteService`, along with the cluster ID and log indexes that `FindMissingJobs`
+ * returned when the command started.
+ */
 export interface LiveServer {
   clusterId: string;
   shardLogIndexes: number[];
@@ -34,18 +37,24 @@ export interface LiveServer {
   sendCopies: SendCopies;
 }
 
-/** Chooses jobs. An empty value matches all of them, and times are in Unix milliseconds. */
+/** Selects the jobs to undelete. An empty filter matches all jobs, and times are in Unix milliseconds. */
 export interface UndeleteSelection {
   namespace: string;
-  /** The names of the queues. A name without a prefix is in `namespace`, or in `default` if that is empty. */
+  /**
+   * The queue names. A name without a `namespace::` prefix refers to a queue in `namespace`, or in the default
+   * namespace if `namespace` is empty.
+   */
   queues: readonly string[];
   ids: readonly string[];
   states: readonly string[];
-  /** The period in which the jobs were deleted. Without it, all jobs of one moment are chosen, and count as outdated. */
+  /**
+   * The period in which the jobs were deleted. If it is not set, the jobs that existed at one point in the backup are
+   * selected instead. Their copies are then treated as outdated, because the jobs may have changed afterwards.
+   */
   deleted?: { sinceMs: number; untilMs: number };
-  /** The moment of a continuous backup whose jobs are chosen if `deleted` is not set. */
+  /** If `deleted` is not set, selects the jobs that existed at this time. It applies only to a continuous backup. */
   atMs?: number;
-  /** The cluster that has written the backup. The default is the live one. */
+  /** The ID of the cluster that wrote the backup. It defaults to the live server's cluster ID. */
   clusterId?: string;
 }
 
@@ -53,13 +62,16 @@ interface ReadOptions {
   live: LiveServer;
   selection: UndeleteSelection;
   signal: AbortSignal;
-  /** Receives the name of the current phase, and the share of it that is done, from 0 to 1. Each shard repeats the phases. */
+  /**
+   * Receives the fraction of the current phase that is done, from 0 to 1, and the name of that phase. The phases are
+   * repeated for each shard.
+   */
   onProgress(share: number, phase: string): void;
 }
 
 /**
- * How long to wait for the backup to catch up. A shard that logs nothing but ticks uploads them only with its next
- * status.
+ * How long to wait for the continuous backup to catch up with the live server. An idle shard, whose log has only `TICK`
+ * commands, may upload them only once per `statusIntervalMs`.
  */
 const uploadWaitMs = 2 * statusIntervalMs;
 
@@ -70,11 +82,16 @@ export class Undelete {
   readonly warnings = new Set<string>();
   /** Whether the backup lacks the server's latest changes, and possibly some of the deletions. */
   isBehind = false;
-  /** The number of missing jobs that were left out because their retention has passed. */
+  /**
+   * The number of jobs that the server no longer has, but that were skipped because their retention period has expired.
+   */
   expired = 0;
   /** The number of chosen jobs that the server still has, or that an earlier undelete has brought back. */
   present = 0;
-  /** The latest deletion that the selection has left out, which helps to correct a wrong queue or time. */
+  /**
+   * The most recently deleted job that did not match the selection. It is shown to help the user correct a wrong queue
+   * name or time.
+   */
   latestOther: Pick<OfferedJob, "namespace" | "queue" | "deletedMs"> | undefined;
   private readonly knownIndexes = new Map<string, number>();
   private readShare = 0;
@@ -120,13 +137,19 @@ export class Undelete {
     return this.options.selection.clusterId ?? this.options.live.clusterId;
   }
 
-  /** One log entry can delete millions of jobs, so we also show their count while the percentage does not move. */
+  /**
+   * Reports the progress of reading the backup, including the number of jobs found. One log entry can delete millions
+   * of jobs, and the count keeps rising while the percentage stands still.
+   */
   private reportReading(share = this.readShare): void {
     this.readShare = share;
     this.options.onProgress(share, `reading the backup (jobs found: ${this.copied})`);
   }
 
-  /** Returns a function that takes the size of each batch of a shard's jobs that the phase has finished. */
+  /**
+   * Starts reporting progress for one phase of a shard. Call the returned function with the number of jobs in each
+   * finished batch.
+   */
   private beginPhase(phase: string, shard: number): OnBatch {
     return progressOf(this.jobs.countOf(shard), (share) => this.options.onProgress(share, phase));
   }
@@ -176,7 +199,10 @@ export class Undelete {
     }
   }
 
-  /** Returns the cluster's timeline once it has the server's latest changes, because the delete may be a second old. */
+  /**
+   * Returns the cluster's timeline in the backup. The deletion may have happened only a second ago, so this first waits
+   * up to `uploadWaitMs` for the backup to include the server's latest changes.
+   */
   private async findTimeline(bucket: Bucket): Promise<Timeline> {
     const { selection, live } = this.options;
     const all = await readTimelines(bucket);
@@ -195,7 +221,10 @@ export class Undelete {
     return chooseTimeline(bucket, [timeline], { atMs: selection.atMs, warnings: new RestoreWarnings() });
   }
 
-  /** Returns the index of the base from which the replay must start in order to see all deletions since a time. */
+  /**
+   * Returns the log index of the base backup from which the replay must start in order to see all deletions since
+   * `sinceMs`.
+   */
   private async baseBefore(history: ShardHistory, sinceMs: number, claim: Timeline["claim"]) {
     const bases = await history.bases();
     const base = bases.findLast(({ timeMs }) => timeMs < sinceMs) ?? bases.at(0);
