@@ -1,28 +1,31 @@
-// Serializes the requests that change who may do what, so that each one is checked against the result of the previous
-// one.
+// Serializes the requests that change access rights, so that each request is checked against the result of the previous
+// request.
 
 import { setImmediate } from "node:timers/promises";
 import { type Clock, FairQueue, sleep } from "@corvo/protocol";
 import { type Call, OpenLimit, rejected } from "@corvo/transport";
 import { limitNames, principalOf } from "./principal.js";
 
-/** The maximum number of changes that may wait for their turn. A single key may use a third of this limit. */
+/**
+ * The maximum number of access changes, such as creating an API key, that may be waiting to run. A single API key may
+ * use a third of this limit.
+ */
 const waitingMax = 6000;
 /**
- * A change can cause all open calls to be checked again. The next change then waits 1 ms for every `callsPerMs` of
- * those calls.
+ * A change to a key or role can make the server check the permissions of all open calls again. To limit that load, the
+ * next change is delayed by 1 ms for every `callsPerMs` calls that were checked.
  */
 const callsPerMs = 2000;
 
 type Change = () => Promise<unknown>;
 
 /**
- * Runs changes of keys, roles, namespaces and single sign-on one at a time, from their checks to their commit. Checks
- * read the applied state, so a change could otherwise undo another that is still in flight, such as the revocation of
- * its own caller.
+ * Runs changes to API keys, roles, namespaces and single sign-on one at a time: each change is checked and committed
+ * before the next starts. Permission checks see only committed changes, so a concurrent request could otherwise undo a
+ * change that is still in flight. For example, a key could enable itself again while it is being disabled.
  *
- * Namespaces take turns, and so do the credentials within a namespace. The server's admins have their own turn and no
- * limit.
+ * Namespaces are served round-robin, and so are the credentials within a namespace. Admins of the whole server are
+ * served like one more namespace, and may have any number of changes waiting.
  */
 export class AccessChanges {
   private readonly limit = new OpenLimit(
@@ -32,7 +35,8 @@ export class AccessChanges {
     "OVERLOADED",
   );
   /**
-   * Decides which namespace goes next. It contains a namespace's queue once for each change that waits in that queue.
+   * The round-robin queue that decides which namespace runs a change next. Each waiting change adds one entry, which
+   * refers to the queue of changes for that change's namespace.
    */
   private readonly turns = new FairQueue<FairQueue<Change>>();
   private readonly queues = new Map<string, FairQueue<Change>>();
@@ -63,7 +67,10 @@ export class AccessChanges {
     });
   }
 
-  /** Records how many open calls the current change has caused to be checked, which delays the next change. */
+  /**
+   * Records how many open calls had their permissions checked again because of the current change. The higher the
+   * number, the longer the next change is delayed.
+   */
   checked(calls: number): void {
     this.checkedCalls = calls;
   }

@@ -10,12 +10,10 @@ import type { Principal } from "./principal.js";
 
 const textMax = 1024;
 
-/**
- * Where audit records are sent. It accepts them even on a node that does not lead shard 0, which stores the audit log.
- */
+/** Delivers audit records to the leader of shard 0, which stores the audit log. This works from any node. */
 export type AuditTarget = Pick<CommandRelay, "call" | "hasLeader">;
 
-/** Adds records to the audit log. Records that are added in the same turn of the event loop share a log entry. */
+/** Adds records to the audit log. Records that are added in the same event loop iteration share one Raft log entry. */
 export class AuditLog {
   constructor(
     private readonly target: AuditTarget,
@@ -24,8 +22,9 @@ export class AuditLog {
   ) {}
 
   /**
-   * Adds a record, and resolves when it is on disk or has failed. A failure is only logged, because the change itself
-   * has already happened. If there is no leader, the promise resolves at once and the record is written later.
+   * Adds an audit record, and resolves when the record is on disk or the write has failed. A failure is only logged,
+   * because the audited change has already happened. If shard 0 has no leader, the promise resolves at once and the
+   * record is written later.
    */
   add(
     principal: Principal,

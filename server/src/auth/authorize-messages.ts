@@ -1,5 +1,4 @@
-// Wraps the handlers of methods with the access checks that can be made only after a request or a stream's message has
-// been read.
+// Wraps RPC handlers with the access checks that depend on the content of a request or of a stream message.
 
 import type { DescField, DescMethod } from "@bufbuild/protobuf";
 import { JobService, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
@@ -28,7 +27,7 @@ interface Checks {
   limits: CallLimits;
   /** Returns the error for a caller who has lost access since it was admitted, or undefined if it still has access. */
   lost(principal: Principal, access: Access): RpcError | undefined;
-  /** Logs that the caller lacks the permission of this rule, and returns the error. */
+  /** Logs that the caller lacks the permission that `access` requires, and returns the error to send. */
   denyPart(call: Call, access: Access): RpcError;
   watch(principal: Principal, access: Access, end: (why: RpcError) => void): () => void;
 }
@@ -38,7 +37,8 @@ interface Checks {
  * message of a stream. `Guard.authenticate` has made all other checks before the request was read.
  *
  * A caller can take an hour to send its request, so its access is checked again here. Otherwise a revoked key could
- * still create another key. The checks work on bytes, because the hot methods never decode their messages.
+ * still create another key. The checks work on encoded bytes, because the high-throughput methods, such as enqueue and
+ * fetch, never decode their requests into objects.
  */
 export function authorizeMessages(access: Access, handler: Handler, checks: Checks): Handler {
   if (access.caller === Caller.anybody) return handler;
@@ -55,7 +55,8 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
         checkAgain(call);
         const principal = principalOf(call);
         if (principal?.session === undefined) return handler.handle(call, request, out);
-        // Signing out ends only the calls that are being watched, so a session's stream must be watched.
+        // Signing out ends only the calls that are registered with `watch`, so a browser session's stream is registered
+        // here.
         const served = handler.handle(call, request, out);
         return served.finally(checks.watch(principal, access, (why) => out.end(why)));
       },
@@ -75,8 +76,8 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
 }
 
 /**
- * Charges a batch as much of the rate limit as the calls that it replaces. The request has not been validated yet, so
- * the cost is capped. Otherwise a fetch with an absurd count could block its key for days.
+ * Counts each item of a batch as one call against the rate limit. The request has not been validated yet, so the cost
+ * is capped. Otherwise a fetch with an absurd count could block its API key for days.
  */
 function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: CallLimits): UnaryHandler {
   const count = countOf(cost);
@@ -122,11 +123,15 @@ function eachMessage(access: Access, inner: BidiHandler, checks: Checks): BidiHa
 
 const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions);
 
-/** A request with one of these fields also needs the permission of another method, because it has that method's effect. */
+/**
+ * Lists request fields that need an extra permission. Setting `field` has an effect like that of the method `needs`, so
+ * the caller must also be allowed to call that method.
+ */
 const guardedFields = [
   { field: CommitRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
   { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
-  // Like `revise`, `keep_steps` can leave a job with records that contradict each other, such as two different amounts.
+  // Like `revise` above, `keep_steps` can leave a job with saved step results that contradict each other, such as two
+  // different amounts for one payment.
   { field: RetryJobRequestSchema.field.keepSteps, needs: JobService.method.approveJob },
   // A forced retry can repeat a step, such as a payment, whose first effect was never undone.
   { field: RetryJobRequestSchema.field.force, needs: JobService.method.approveJob },
@@ -141,7 +146,8 @@ const workerParts = [
 ];
 
 /**
- * Returns a method's access rule. Each part of a lifecycle frame needs the permission of the method that it replaces.
+ * Returns a method's access rule. A message on the `StreamLifecycle` stream can combine acks, a fetch and enqueues, so
+ * that stream's rule also lists the rules of the equivalent unary methods in `parts`.
  */
 export function ruleOfMethod(method: DescMethod): Access {
   if (method !== WorkerService.method.streamLifecycle) return accessTo(method);
@@ -150,8 +156,8 @@ export function ruleOfMethod(method: DescMethod): Access {
 }
 
 /**
- * Returns the access rule that a frame's acks or fetch violate, if any. Its enqueues are checked separately, in
- * `rejectsJobsOf`.
+ * Checks the acks and the fetch in a `StreamLifecycle` message, and returns the first access rule that the identity
+ * does not satisfy, if any. The enqueues in the message are checked separately, by `enqueueDenial`.
  */
 function missingPart(identity: Identity, { parts }: Access, request: Uint8Array): Access | undefined {
   if (parts === undefined) return undefined;

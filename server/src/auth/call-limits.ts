@@ -11,7 +11,10 @@ import { type Limits, RateLimiter } from "./token-buckets.js";
 
 export interface CallLimitOptions {
   clock: Clock;
-  /** The server's limits. Unless they are enabled, they only supply the values that a namespace's own limits leave out. */
+  /**
+   * The server-wide rate limits. If `enabled` is false, only namespaces that set their own limits are limited, and
+   * these values are the defaults for whatever such a namespace does not set.
+   */
   limits: Limits & { enabled: boolean };
   /** The proxies whose `X-Forwarded-For` header is trusted. By default, none is. */
   trustedProxies?: BlockList;
@@ -30,8 +33,9 @@ export class CallLimits {
   ) {}
 
   /**
-   * Counts a call, and returns an error if it exceeds the limit. Set `isDenied` for a call that lacks a permission.
-   * Such a call writes a log line, so it is limited even if rate limits are off.
+   * Counts a call against the rate limit, and returns an error if the limit is exceeded. Set `isDenied` if the caller
+   * lacks the permission for the call. Each denied call writes a log line, so denied calls with a credential are
+   * limited even if rate limits are off.
    */
   spend(
     { identity, overAll, token }: Principal,
@@ -48,10 +52,12 @@ export class CallLimits {
       const client = clientNetwork(clientAddress(header, peer, trustedProxies));
       return this.limiter.spend(`peer ${client}`, kind, cost, limits);
     }
-    // Admins of the whole server are exempt from a namespace's limits, so that an operator cannot lock them out.
+    // Admins of the whole server are exempt from a namespace's rate limits, so that a user with the `operator` role
+    // cannot lock the admins out by setting a tiny limit.
     const own = overAll ? undefined : this.directory.limitsOf(identity.namespace);
     if (!limits.enabled && !isDenied && !setsLimit(own, kind)) return undefined;
-    // A key's job tokens share a limit of their own, so that browsers cannot use up the application's.
+    // The job tokens created with an API key share a separate rate limit, so that browsers that use those tokens cannot
+    // exhaust the limit of the key itself.
     return this.limiter.spend(
       `${token ? "tokens of" : identity.credential} ${identity.keyHash}`,
       kind,

@@ -10,7 +10,7 @@ import { forbidden } from "./refusals.js";
 import { allows, CustomRole, isBuiltIn } from "./roles.js";
 import type { SingleSignOn } from "./single-sign-on.js";
 
-/** What a key may access, apart from the permissions of its roles. */
+/** The namespace, queue scope and expiry time that restrict an API key, whichever roles the key has. */
 interface Reach {
   namespace: string;
   queueScope: string;
@@ -19,8 +19,8 @@ interface Reach {
 }
 
 /**
- * Checks that callers grant only the access that they have themselves: the same methods, queues and namespaces, and for
- * no longer than their own key lasts. Every method that gives access to a key or a user goes through this class.
+ * Ensures that a caller cannot grant more access than it has itself: no additional methods, queues or namespaces, and
+ * no later expiry than that of its own key. Every method that gives access to a key or a user goes through this class.
  */
 export class Granting {
   constructor(
@@ -36,7 +36,8 @@ export class Granting {
   /** Throws if one of the roles has permissions that the caller does not have. */
   assertMayGrantRoles({ identity }: Principal, roles: readonly string[]): void {
     if (identity.role === "admin") return;
-    // An admin can also select other namespaces, which a comparison of permissions would not reveal.
+    // The role `admin` can also give access to other namespaces. The permission check below would miss that, so this
+    // role is checked by name.
     if (roles.includes("admin")) throw forbidden('Only an admin can grant the role "admin".');
     const known = this.directory.roles;
     const missing = roles.find((role) => !isBuiltIn(role) && !known.has(role));
@@ -54,7 +55,8 @@ export class Granting {
       throw forbidden(
         "The field `queue_scope` includes queues that your own API key cannot access. List only queues that your key can access.",
       );
-    // A single sign-on user keeps access after the current token expires, so that expiry does not limit the key.
+    // A single sign-on user keeps access after their current token expires, so the token's expiry does not limit how
+    // long a key that they create may last.
     const expiresAtMs = who.identity.credential === "sso" ? 0 : who.identity.expiresAtMs;
     if (expiresAtMs !== 0 && (key.expiresAtMs === 0 || key.expiresAtMs > expiresAtMs))
       throw forbidden(
@@ -64,8 +66,8 @@ export class Granting {
 
   /**
    * Throws unless the caller may give a custom role the `wanted` permissions. The caller must have those permissions
-   * itself, and may not add any for keys or users with more access than its own. It also may not change a role that
-   * other namespaces use, because every change ends their open calls.
+   * itself. It may not add permissions to a role that is assigned to keys or users with wider access than its own. It
+   * also may not change a role that other namespaces use, because that would end the open calls in those namespaces.
    */
   assertMaySetPermissions(who: Principal, role: string, wanted: CustomRole): void {
     if (who.overAll && who.identity.expiresAtMs === 0) return;

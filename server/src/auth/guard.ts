@@ -38,7 +38,7 @@ import { RateLimiter } from "./token-buckets.js";
 import { blocked, WrongCredentials } from "./wrong-credentials.js";
 
 export interface GuardOptions extends CallLimitOptions {
-  /** The engine of shard 0, which has the keys and roles. */
+  /** The state machine of shard 0, which stores the API keys and roles. */
   engine: Engine;
   auditTo: AuditTarget;
   adminPassword: string;
@@ -52,8 +52,8 @@ export interface GuardOptions extends CallLimitOptions {
   /** Decides which requests are accepted while authentication is off. Without it, all requests are. */
   protectedMode?: ProtectedMode;
   /**
-   * Reports whether this node may have missed the revocation of a caller, while the data that the caller reads has kept
-   * changing.
+   * Reports whether a caller must be rejected because this node's copy of the API keys may be out of date. In that case
+   * the node could keep serving new data to a caller whose key has been revoked.
    */
   mayBeRevoked?: (principal: Principal, access: HttpAccess | undefined) => boolean;
   /** Returns the current time in Unix milliseconds. */
@@ -92,13 +92,16 @@ export class Guard {
   readonly granting: Granting;
   readonly limits: CallLimits;
   /**
-   * Limits, for each namespace, the requests that could be used to guess a key, such as creating one with a chosen
-   * secret.
+   * A rate limit per namespace for requests that could be used to guess another API key, such as creating a key with a
+   * secret that the caller chooses.
    */
   readonly chosenKeys = new RateLimiter(() => this.options.clock.monotonicMs());
   readonly changes: AccessChanges;
   readonly watched = new WatchedCalls((principal, access) => this.denial(principal, access));
-  /** Calls of a streaming method that, like unary calls, get their response even if the caller loses access meanwhile. */
+  /**
+   * The streaming calls that are allowed to finish and send their response even if the caller loses access meanwhile,
+   * as unary calls are.
+   */
   readonly finishing = new WeakSet<object>();
   /** The access rule of each method, by the method's path. */
   private readonly rules = new Map<string, Access>();
@@ -154,7 +157,7 @@ export class Guard {
     access: HttpAccess | undefined,
     call?: Call,
   ): Principal | RpcError | Promise<Principal | RpcError> {
-    // The tokens of a blocked client are not verified.
+    // If the client is blocked for sending too many wrong credentials, its single sign-on token is not verified.
     const signedIn = this.sso.isOn && !this.blocked(header, peer) ? this.sso.find(header, peer) : undefined;
     return signedIn instanceof Promise
       ? signedIn.then((settled) => this.decide(header, peer, access, call, settled))
@@ -162,9 +165,9 @@ export class Guard {
   }
 
   /**
-   * Returns the caller of a request if it would be admitted, so that the request can be routed to its namespace's
-   * shard. This spends no rate limit and logs no denial, but a wrong credential still counts as a guess. `path` is the
-   * path of a method or of an event stream.
+   * Returns the caller of a request if the request would be accepted, so that it can be routed to the shard of the
+   * caller's namespace. This does not count against the rate limit or log a denial, but a wrong credential still counts
+   * towards blocking the client. `path` is the URL path of an RPC method or of an event stream.
    */
   peek(
     header: (name: string) => string | undefined,
@@ -183,7 +186,10 @@ export class Guard {
     return who instanceof Promise ? who.then(admitted) : admitted(who);
   }
 
-  /** Like `peek`, but returns undefined for tokens and wrong credentials, so it never waits and counts nothing. */
+  /**
+   * A synchronous version of `peek` without side effects. It returns undefined for JWTs, whose verification may have to
+   * wait, and for wrong credentials, which it does not count as guesses.
+   */
   peekNow(header: (name: string) => string | undefined, path: string, peer: string): Principal | undefined {
     const credential = credentialOf(header);
     if (credential !== "" && (isJwt(credential) || this.directory.identify(credential) instanceof RpcError))
@@ -233,8 +239,8 @@ export class Guard {
   }
 
   /**
-   * Logs a denied call and returns its error. Because of the log line, the call counts against the rate limit for any
-   * method.
+   * Logs a denied call and returns its error. To prevent a flood of log lines, a denied call counts against the rate
+   * limit even if its method is normally exempt.
    */
   private deny(principal: Principal, refusal: RpcError, { header, peer, access, call }: Attempt): RpcError {
     const limited = this.limits.spend(principal, access, 1, header, peer, true);
@@ -244,8 +250,8 @@ export class Guard {
   }
 
   /**
-   * Returns the error for a part of a message that the caller's roles do not allow. It is logged and counted like a
-   * denied call.
+   * Returns the error for a request that contains something the caller's roles do not allow, such as an enqueue inside
+   * a stream message. The denial is logged and counts against the rate limit, like any other denied call.
    */
   denyPart(call: Call, access: HttpAccess): RpcError {
     const header = (name: string) => call.header(name);
@@ -256,7 +262,10 @@ export class Guard {
     this.options.onDenied?.(principal, what, why);
   }
 
-  /** Returns the identity of the sender, or an error that needs no further checks. */
+  /**
+   * Returns the identity behind a request's session cookie, single sign-on token, API key or password. If
+   * authentication fails, it returns the error to send.
+   */
   private identify(
     credential: string,
     header: (name: string) => string | undefined,
@@ -266,15 +275,15 @@ export class Guard {
     const wanted = header("x-corvo-namespace") ?? "";
     const session = credential === "" && signedIn === undefined && !this.directory.open ? sessionOf(header) : "";
     if (session !== "") return this.sessions.find(session, wanted);
-    // An API key can look like a token, so a rejected token is still tried as a key.
+    // An API key can look like a JWT, so a credential that single sign-on has rejected is still tried as an API key.
     const isUser = signedIn !== undefined && !("refusal" in signedIn && this.directory.isKey(credential));
     const identity = isUser ? this.checkPerson(signedIn, wanted, header, peer) : this.check(credential, header, peer);
     return identity instanceof RpcError ? identity : { identity };
   }
 
   /**
-   * Returns the identity of a single sign-on user, or the reason why the user is rejected. It is the counterpart of
-   * `check`.
+   * Returns the identity of a single sign-on user, or the error with which the user is rejected. `check` does the same
+   * for API keys and the admin password.
    */
   private checkPerson(
     signedIn: SignedIn,
@@ -304,9 +313,10 @@ export class Guard {
     this.wrongCredentials.add(clientAddress(header, peer, this.options.trustedProxies), credential);
   }
 
-  /** Returns the identity of a credential, or why the caller may not use it. */
+  /** Returns the identity for an API key or the admin password, or the error with which the caller is rejected. */
   check(credential: string, header: (name: string) => string | undefined, peer: string): Identity | RpcError {
-    // Nobody can guess a generated key. Blocking such keys would only lock out those who share a guesser's address.
+    // Keys that the server generated are too long to guess, so they are accepted even from a blocked address. Rejecting
+    // them would only lock out legitimate clients that share an address with an attacker.
     const isBlocked = this.blocked(header, peer);
     if (isBlocked !== undefined && !generatedKeyPattern.test(credential)) return isBlocked;
     const identity = this.directory.identify(credential);
@@ -321,8 +331,8 @@ export class Guard {
 
   /**
    * Reports whether a request must be rejected because its namespace does not exist. The CLI and the SDK ask for this
-   * check, because a typo would otherwise look like an empty namespace or create a new one. Other clients can use a
-   * namespace that was never created, as in Corvo 0.3. The methods that manage namespaces are exempt.
+   * check with a header, because a typo would otherwise look like an empty namespace or create a new one. Other clients
+   * can use a namespace that was never created. The methods that manage namespaces are exempt.
    */
   private unknownNamespace(name: string, header: (name: string) => string | undefined, access: HttpAccess): boolean {
     return Boolean(header(mustExistHeader)) && access.resource !== "namespaces" && !this.directory.knowsNamespace(name);
@@ -364,8 +374,9 @@ export class Guard {
   }
 
   /**
-   * Returns the error with which an open stream must end now, if any. Unary calls are never ended here, because one of
-   * them may have revoked its own key. They check access again after each wait, and waiting fetches are in `watched`.
+   * Returns an error if an open stream must end because its caller's access has changed, and otherwise undefined. Unary
+   * calls are never ended here, because a call that revokes its own key must still get its response. Instead, unary
+   * calls check access again after each wait, and long-polling fetches are registered in `watched`.
    */
   mustEnd(principal: unknown, method: DescMethod | undefined): RpcError | undefined {
     if (method?.methodKind === "unary" || !(principal instanceof Principal) || principal === this.anonymous)
@@ -411,7 +422,7 @@ export class Guard {
     );
   }
 
-  /** Returns the error for a caller who has lost access since it was admitted, or undefined if it still has access. */
+  /** Returns an error if the caller has lost access since its call began, or undefined if it still has access. */
   lost(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
     if (principal.token !== undefined && principal.token.expiresAtMs <= this.options.nowMs())
       return unauthenticated("The job token has expired. Create a new token.");

@@ -6,8 +6,8 @@ export function withoutKey(path: string): string {
 }
 
 /**
- * Removes API keys and tokens from a query string. That includes a job token that was sent to a route that accepts
- * none.
+ * Removes API keys and tokens from a query string. This also covers a job token that was sent by mistake to a route
+ * that does not accept tokens.
  */
 export function withoutKeyIn(query: string): string {
   return query.replace(/(^|&)((?:api_?)?key|token)=[^&]*/gi, "$1$2=");

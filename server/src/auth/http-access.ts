@@ -30,7 +30,7 @@ const rules = new Map<string, HttpAccess>([
   [bulkProgressRoute, { ...readersOfAll, resource: "bulk", scope: Scope.namespace }],
 ]);
 
-/** Returns one access rule for each permission that these routes need. */
+/** Returns one access rule for each distinct permission that the non-RPC HTTP routes require. */
 export function httpAccesses(): HttpAccess[] {
   return [eventsRoute, bulkProgressRoute, "/api/v1/metrics", "/debug"].map((one) => httpAccess(one)!);
 }

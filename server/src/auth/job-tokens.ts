@@ -24,7 +24,7 @@ interface Claims extends JobToken {
   subject: string;
   /** When the token was created, in Unix milliseconds. */
   createdMs: number;
-  /** The creator's session, if it had one. */
+  /** The browser session in which the token was created, if any. */
   session?: { id: string; expiresAtMs: number };
 }
 
@@ -40,7 +40,7 @@ export class JobTokens {
     private readonly keys: SigningKeys,
   ) {}
 
-  /** Creates a token. It expires earlier than requested if its creator's credential does. */
+  /** Creates a job token. If the creator's credential expires before the requested time, the token expires with it. */
   create({ identity, namespace, session }: Principal, wanted: JobToken): { token: string; expiresAtMs: number } {
     const signedIn = session ?? this.sessions.implicit(identity);
     const expiresAtMs = Math.min(
@@ -80,15 +80,15 @@ export class JobTokens {
     const session = claims.session && this.sessions.sessionOf(claims.session.id, subject, claims.session.expiresAtMs);
     const found: Identity | RpcError | undefined =
       subject === "" ? this.directory.identify("") : this.sessions.identityOf(session ?? claims, namespace);
-    // `valid` also loads the permissions of a new identity, which must happen before it gets a principal.
+    // `directory.valid` also loads the permissions of a new identity, so it must run before the `Principal` is created.
     const identity = found === undefined || found instanceof RpcError ? undefined : this.directory.valid(found);
     if (identity === undefined || identity instanceof RpcError) return invalidToken();
     return new Principal(identity, namespace, session, claims);
   }
 
   /**
-   * Returns the text that a token's signature covers. It includes `Sessions.markOf` for the creator, so that a token
-   * stays invalid when a disabled key is enabled again.
+   * Returns the text that a token's signature covers. The text includes the value of `Sessions.markOf`, which changes
+   * whenever the creator's API key is disabled, so enabling the key again does not make old tokens valid.
    */
   private textToSign(body: string, { subject }: Claims): string {
     return `job token ${body} ${this.sessions.markOf(subject)}`;
@@ -111,7 +111,7 @@ function invalidToken(): RpcError {
   );
 }
 
-/** Throws if the caller has a token for another job. */
+/** Throws if the caller authenticated with a job token that was issued for a job other than `jobId`. */
 export function checkTokenJob(who: Principal | undefined, jobId: string): void {
   if (who?.token !== undefined && who.token.jobId !== jobId)
     throw forbidden(`This token is only valid for job ${who.token.jobId}. Create a token for the job that you need.`);
@@ -120,8 +120,8 @@ export function checkTokenJob(who: Principal | undefined, jobId: string): void {
 const publicKinds = [OutputKind.TEXT, OutputKind.DATA, OutputKind.PROGRESS, OutputKind.END];
 
 /**
- * Returns the part of an output entry that a token may read, if any. A new kind or field stays hidden from tokens until
- * it is listed here.
+ * Returns the fields of a job's output entry that the holder of a job token may read, or undefined if the whole entry
+ * is hidden. This is an allowlist: newly added entry kinds and fields stay hidden until they are added here.
  */
 export function entryForToken({ logs, questions }: JobToken, entry: OutputEntry): OutputEntry | undefined {
   const { seq, kind, at, attempt, step, text, dataJson, level, reset, state, holdId } = entry;
@@ -143,7 +143,8 @@ export const browserTokens: BrowserTokens = {
     const query = new URLSearchParams(url.slice(path.length));
     const token = query.get("token");
     if (token === null) return url;
-    // Any other value, such as an API key, is replaced so that it is rejected as an invalid token.
+    // A `token` parameter that is not a job token, such as an API key, is replaced with a value that is rejected as an
+    // invalid job token.
     headers["x-api-key"] = tokenPattern.test(token) ? token : prefix;
     query.delete("token");
     return query.size === 0 ? path : `${path}?${query}`;

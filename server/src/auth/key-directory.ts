@@ -1,4 +1,4 @@
-// Keeps the engine's API keys, roles and namespaces in the form that authentication needs for every request.
+// Caches the API keys, roles and namespaces from the replicated state, so that authenticating a request is fast.
 
 import { createHmac, timingSafeEqual } from "node:crypto";
 import type { Engine } from "@corvo/engine";
@@ -14,7 +14,7 @@ export const keyHashPattern = /^[0-9a-f]{64}$/;
 /** Matches the keys that the server generates, which are too long to guess. */
 export const generatedKeyPattern = /^corvo_[\w-]{43}$/;
 
-/** The maximum number of users whose sign-outs are cached. */
+/** The maximum number of users for whom the list of signed-out sessions is cached. */
 const usersMax = 100_000;
 
 export function unauthenticated(message: string): RpcError {
@@ -29,7 +29,7 @@ export function unauthenticated(message: string): RpcError {
  * which a client cannot predict without the cluster's secret, so the lookup time reveals nothing about the stored keys.
  */
 export class Directory {
-  /** The engine's `authVersion` that this cache reflects, or -1 before the first refresh. */
+  /** The value of `engine.authVersion` when this cache was last refreshed, or -1 before the first refresh. */
   private version = -1;
   private secret: Uint8Array | undefined;
   /** This is true once the server has had an enabled key, even if that key was deleted later. */
@@ -42,15 +42,15 @@ export class Directory {
   private readonly namespaceRecords = new Map<string, NamespaceRecord>();
   private readonly roleRecords = new Map<string, RoleRecord>();
   /**
-   * This version rises whenever a custom role's permissions change. Each identity catches up the next time it is
-   * checked.
+   * A counter that increases whenever a custom role's permissions change. An identity whose `grantsVersion` differs
+   * reloads its permissions the next time it is checked.
    */
   private rolesVersion = 0;
   private readonly signOuts = new Map<string, SignOuts>();
   private readonly password: Identity | undefined;
   private readonly passwordDigest: Buffer;
   private readonly anonymous = new Identity("none", "");
-  /** Called after a change that can end open calls. */
+  /** Called after a change that may take access away from calls in progress, such as the revocation of a key. */
   onChanged: () => void = () => {};
   /** Called after a sign-out with the IDs of the sessions that the user has ended. */
   onSignedOut: (sessionIds: readonly string[]) => void = () => {};
@@ -60,7 +60,10 @@ export class Directory {
     adminPassword: string,
     /** Returns the current time in Unix milliseconds. */
     private readonly nowMs: () => number,
-    /** This is true if flags set up single sign-on, which turns authentication on even without a key or a password. */
+    /**
+     * This is true if command-line flags configure single sign-on. Authentication is then on, even without an API key
+     * or an admin password.
+     */
     private readonly hasSsoFlags: boolean,
   ) {
     this.anonymous.role = "admin";
@@ -157,7 +160,9 @@ export class Directory {
     for (const { command } of this.keys()) this.setKey(command);
   }
 
-  /** Reads a key again, and returns true if a known key was deleted or has changed. */
+  /**
+   * Reloads one API key from the engine. Returns true if the key was already cached and has been changed or deleted.
+   */
   private readKey(hash: string): boolean {
     const record = this.engine.apiKey(hash);
     const known = this.byHash.get(hash);
@@ -255,7 +260,7 @@ export class Directory {
     return this.namespaceRecords;
   }
 
-  /** Returns a user's sign-outs. They are cached until that user signs out again. */
+  /** Returns the record of which sessions a user has signed out of. It is cached until that user signs out again. */
   signOutsOf(user: string): SignOuts {
     this.refresh();
     let known = this.signOuts.get(user);
@@ -307,8 +312,9 @@ export class Directory {
   }
 
   /**
-   * Returns a text's HMAC under the cluster's secret. `SigningKeys` uses this too. Its texts contain a space and API
-   * keys cannot, so nobody can obtain such an HMAC as the hash of a chosen key.
+   * Returns the HMAC of a text under the cluster's secret. This is used both to hash API keys and, by `SigningKeys`, to
+   * sign sessions. Signed texts always contain a space and API keys never do, so an attacker cannot obtain the HMAC of
+   * a signed text by creating a key with that text and reading the key's hash.
    */
   mac(text: string): Buffer {
     if (this.secret === undefined) throw new Error("the server has not generated its signing secret yet");
@@ -316,7 +322,10 @@ export class Directory {
   }
 }
 
-/** Summarizes the properties of a key that an open call may rely on, apart from the permissions of its custom roles. */
+/**
+ * Serializes a key's name, roles, namespace and queue scope, so that a change to any of them can be detected by
+ * comparing strings. The permissions of custom roles are not included.
+ */
 function rightsOf({ name, role, roles, namespace, queueScope }: Identity): string {
   return JSON.stringify([name, role, roles, namespace, queueScope]);
 }

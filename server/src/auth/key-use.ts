@@ -1,4 +1,5 @@
-// Records when each API key was last used. Requests only set a flag, and the flags are written to the log in batches.
+// Records when each API key was last used. A request only sets the key's `used` flag in memory, and the flagged keys
+// are later written to the Raft log in batches.
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { encodeKeysUsedCommand } from "@corvo/gen/corvo/internal/v1/auth_fast.js";
@@ -9,10 +10,10 @@ import { detach } from "../util/uncaught.js";
 import type { Directory } from "./key-directory.js";
 import type { Identity } from "./principal.js";
 
-/** The maximum number of keys in one command. */
+/** The maximum number of API keys in one `KEYS_USED` command. */
 const keysMax = 1000;
 
-/** Records in the log which keys were used since the last call. */
+/** Writes to the Raft log which API keys have been used since this function last ran. */
 export function noteUsedKeys(directory: Directory, relay: Pick<CommandRelay, "call">): void {
   const used = [...directory.identities()].filter((identity) => identity.used);
   for (let at = 0; at < used.length; at += keysMax) submit(used.slice(at, at + keysMax), relay);
@@ -23,7 +24,7 @@ function submit(used: readonly Identity[], relay: Pick<CommandRelay, "call">): v
   const w = new Writer();
   encodeKeysUsedCommand(w, { keyHashes: used.map((identity) => identity.keyHash) });
   const recorded = relay.call(internalCommand(Verb.KEYS_USED, w.copy())).then((outcome) => {
-    // If the command fails, the keys are flagged again, so that the next call records them.
+    // If the command fails, the keys are flagged as used again, so that the next run of `noteUsedKeys` records them.
     if (isRefusal(outcome)) for (const identity of used) identity.used = true;
   });
   detach("recording when API keys were last used", recorded);

@@ -15,7 +15,7 @@ export function mayKnowQueue(principal: Principal | undefined, queue: string): b
   if (principal === undefined || principal.seesAll) return true;
   const { prefix, identity } = principal;
   if (prefix === "" ? queue.includes("::") : !queue.startsWith(prefix)) return false;
-  // The name `acme::` by itself belongs to a queue in `default`.
+  // A queue named just `acme::`, with nothing after the prefix, belongs to the namespace `default` and not to `acme`.
   if (prefix !== "" && queue === prefix) return false;
   return identity.inScope === undefined || identity.inScope(queue.slice(prefix.length));
 }

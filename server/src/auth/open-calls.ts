@@ -4,7 +4,9 @@ import type { RpcError } from "@corvo/transport";
 import type { HttpAccess } from "./http-access.js";
 import type { Principal } from "./principal.js";
 
-/** At most this many errors are sent in one turn of the event loop. */
+/**
+ * The maximum number of error responses that are sent in one event loop iteration when many calls lose access at once.
+ */
 const responsesPerTurn = 200;
 
 interface Watcher {
@@ -42,8 +44,8 @@ export class WatchedCalls {
   }
 
   /**
-   * Ends the calls of sessions that were signed out. Any key can cause a sign-out, so this must not scan all other
-   * calls.
+   * Ends the open calls of sessions that were signed out. Anyone with an API key can trigger a sign-out, so the calls
+   * are looked up by session ID instead of by scanning all open calls.
    */
   endSessions(ids: readonly string[]): void {
     for (const id of ids) this.endLost(this.bySession.get(id) ?? []);
@@ -69,8 +71,8 @@ export class WatchedCalls {
   }
 
   /**
-   * Queues the error response of a call that has already stopped. One key can have 20,000 such calls, so the responses
-   * are spread over several turns.
+   * Queues the error response for a call that was stopped because its caller lost access. Revoking one API key can stop
+   * 20,000 calls, so the responses are spread over several event loop iterations.
    */
   later(respond: () => void): void {
     if (this.pendingResponses.push(respond) === 1) setImmediate(this.respondToSome);

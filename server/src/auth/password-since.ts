@@ -10,8 +10,9 @@ import type { Log } from "../util/log.js";
 const fileName = "password-changed";
 
 /**
- * Returns when this node's admin password last changed, in Unix milliseconds, or 0 if it never did. Older sessions and
- * job tokens stay invalid even if the password is changed back. Removing the password counts as a change.
+ * Returns when this node's admin password last changed, in Unix milliseconds, or 0 if it never did. Sessions and job
+ * tokens that were created with the password before that time are invalid, even if the password is changed back.
+ * Removing the password counts as a change.
  */
 export async function passwordSinceMs(dataDir: string, password: string, nowMs: number, log: Log): Promise<number> {
   const known = await readFile(join(dataDir, fileName), "utf8").catch(() => undefined);

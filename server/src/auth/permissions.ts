@@ -38,8 +38,8 @@ export function denied(principal: Principal, access: HttpAccess): RpcError | und
 }
 
 /**
- * Returns the error for a caller whose roles do not allow a call. Its first words are those that Corvo 0.3 clients
- * expect.
+ * Returns the error for a caller whose roles do not allow a call. The message must start with "insufficient role
+ * permissions", because Corvo 0.3 clients expect those words.
  */
 export function lacksPermission({ resource, action, roles }: HttpAccess): RpcError {
   const builtIn = `the built-in role${roles.length > 1 ? "s" : ""} ${roles.join(", ")}`;
@@ -55,7 +55,8 @@ function deniedCluster(principal: Principal, access: HttpAccess): RpcError | und
     return forbidden("A key with a queue scope cannot make this request. Use a key without a queue scope.");
   if (prefix !== "" || identity.namespace !== defaultNamespace)
     return forbidden("This request affects the whole server, so it needs a key from the default namespace.");
-  // Backups and profiles contain the data of all namespaces, so they need access to all of them, even for custom roles.
+  // Requests that even operators may not make, such as backups and profiles, expose data from all namespaces. They need
+  // an admin of the whole server, even if a custom role grants the permission.
   return access.roles.includes("operator")
     ? undefined
     : forbidden("This request affects the whole server, so it needs an admin of the default namespace.");

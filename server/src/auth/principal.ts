@@ -10,19 +10,19 @@ import type { HttpAccess } from "./http-access.js";
 import { allows, type CustomRole } from "./roles.js";
 import type { Session } from "./sessions.js";
 
-/** The namespace of callers who neither belong to nor select another one. */
+/** The namespace that is used when neither the caller's credential nor its request specifies a namespace. */
 export const defaultNamespace = "default";
 
 /**
- * The current permissions of a credential. When keys or roles change, the same object is updated and gets a new
- * `edition`, which ends its open calls.
+ * A credential with its current permissions. When a key or role changes, this object is updated in place and its
+ * `edition` counter increases, which ends the calls that were started with the old permissions.
  */
 export class Identity {
   name = "";
   role = "";
   /** The names of the roles that the identity has in addition to `role`. */
   roles: readonly string[] = [];
-  /** The permissions of those of its roles that are custom roles. */
+  /** The permissions of each custom role that this identity has. Built-in roles are not listed here. */
   grants: readonly CustomRole[] = [];
   namespace = defaultNamespace;
   queueScope = "";
@@ -30,13 +30,15 @@ export class Identity {
   inScope: ((queue: string) => boolean) | undefined;
   /** When the credential expires, in Unix milliseconds, or 0 if it never does. */
   expiresAtMs = 0;
-  /** The error for the identity's calls once its key has been revoked or disabled. */
+  /** The error to return to callers with this identity. It is set once the API key has been deleted or disabled. */
   gone: RpcError | undefined;
-  /** This is true if the credential has been used since its last use was recorded in the log. */
+  /** This is true if the credential has been used since its last-used time was written to the Raft log. */
   used = false;
-  /** The edition rises whenever the identity's name, roles, permissions, namespace or queue scope change. */
+  /** A counter that increases whenever the identity's name, roles, permissions, namespace or queue scope change. */
   edition = 0;
-  /** The version of the directory's custom roles from which `grants` was computed. */
+  /**
+   * The value of `Directory.rolesVersion` when `grants` was computed. If the two differ, `grants` may be out of date.
+   */
   grantsVersion = -1;
   private id: string | undefined;
   private known = new WeakMap<HttpAccess, boolean>();
@@ -52,7 +54,10 @@ export class Identity {
     readonly ssoSettings?: object,
   ) {}
 
-  /** Identifies the key or user to other callers. Names cannot do that, because they are not unique. */
+  /**
+   * A stable ID for this API key or user that is safe to show to other callers. `name` cannot serve as an ID, because
+   * it is not unique.
+   */
   get callerId(): string {
     this.id ??= `caller_${createHash("sha256").update(`${this.credential} ${this.keyHash}`).digest("hex").slice(0, 32)}`;
     return this.id;
@@ -86,20 +91,23 @@ export interface JobToken {
   readonly expiresAtMs: number;
 }
 
-/** An identity in the namespace of a call. */
+/** The caller of a request: an authenticated identity together with the namespace in which the request acts. */
 export class Principal {
   /** The prefix of the namespace's full queue names. It is empty in `default`, and `acme::` in `acme`. */
   readonly prefix: string;
   /**
-   * The names under which shared limits count this caller. Without a credential this is undefined, and the caller's
-   * address is used.
+   * The names under which this caller's usage is counted in server-wide limits, such as the limit on open streams: one
+   * for its namespace and one for its credential. It is undefined for a caller without a credential, who is counted by
+   * IP address instead.
    */
   readonly limitNames: readonly string[] | undefined;
-  /** The identity's edition when this principal was created. */
+  /**
+   * The value of `identity.edition` when this principal was created. If they differ, the caller's access has changed.
+   */
   readonly edition: number;
   /**
-   * The name under which the caller gets its fair share of the log and of slow work in the transport. If it is
-   * undefined, the caller's address is used.
+   * The name that identifies this caller when Raft log capacity and slow request processing are shared fairly among
+   * clients. If it is undefined, the caller's IP address is used.
    */
   readonly client: string | undefined;
 
@@ -108,12 +116,13 @@ export class Principal {
     readonly namespace: string,
     /** The browser's session, or undefined if the request itself carried the credential. */
     readonly session?: Session,
-    /** This is set if the caller presented only a job token that the identity created. */
+    /** The job token with which the caller authenticated, if any. `identity` is then the creator of the token. */
     readonly token?: JobToken,
   ) {
     const { credential, keyHash } = identity;
     this.edition = identity.edition;
-    // Browsers must not use up the share of the application that created their tokens.
+    // Job tokens get a separate client name, so that browsers cannot use up the fair share of the application that
+    // created the tokens.
     this.client = token ? `tokens:${namespace} ${keyHash}` : clientOf(namespace, identity.name);
     if (credential === "key" || credential === "password" || credential === "sso")
       this.limitNames = [`namespace ${namespace}`, token ? `token ${token.jobId}` : `${credential} ${keyHash}`];
@@ -185,27 +194,30 @@ export class ConfinedAdmin extends Principal {
   }
 }
 
-/** Returns the principal to use on a server with several shards, where nobody sees all namespaces at once. */
+/**
+ * Restricts an admin who sees all namespaces to a `ConfinedAdmin`, who sees only `default`. Other callers are returned
+ * unchanged. Use this on a server with several shards, where no single call can cover all namespaces.
+ */
 export function confined(who: Principal): Principal {
   return who.seesAll ? new ConfinedAdmin(who) : who;
 }
 
 /**
- * Returns a caller's name for fair sharing. It includes the namespace, because keys in different namespaces can have
- * the same name.
+ * Returns the name that identifies a caller when server capacity is shared fairly among clients. It includes the
+ * namespace, because keys in different namespaces can have the same name.
  */
 function clientOf(namespace: string, name: string): string | undefined {
   return name === "" ? undefined : `${namespace || defaultNamespace} ${name}`;
 }
 
-/** Returns a call's principal, or undefined if the call did not pass through the guard. */
+/** Returns a call's authenticated caller, or undefined if the call was not authenticated by `Guard`. */
 export function principalOf(call: Call): Principal | undefined {
   return call.principal instanceof Principal ? call.principal : undefined;
 }
 
 /**
- * Returns a view of a call with a frozen copy of its caller's current access, because a key can change during a long
- * read.
+ * Returns a copy of a call whose principal is a snapshot of the caller's current access. Use it for a long read, during
+ * which the caller's API key could otherwise change.
  */
 export function withFrozenAccess(call: Call): Call {
   const who = principalOf(call);
@@ -217,16 +229,17 @@ export function withFrozenAccess(call: Call): Call {
 }
 
 /**
- * A forwarded request's caller, as the leader has authenticated it. The forwarding node needs only its names in shared
- * limits.
+ * Represents the caller of a request that this node forwards to the leader. The leader authenticates the caller, so
+ * this node keeps only the names under which it counts the caller's usage in its own limits.
  */
 export class ForwardedCaller {
   constructor(readonly limitNames: readonly string[]) {}
 }
 
 /**
- * Returns a function that gives the names under which shared limits count a caller: its namespace and its key, or its
- * network if it has no credential. A trusted proxy stands for many clients, so only the overall limit applies to it.
+ * Returns a function that maps a caller to the names under which server-wide limits count its usage. These are its
+ * namespace and its credential, or its network if it has no credential. A trusted proxy stands for many clients, so it
+ * gets no names, and only the overall limit applies to it.
  */
 export function limitNames(trustedProxies: BlockList | undefined): ClientNames {
   let lastPeer: string | undefined;

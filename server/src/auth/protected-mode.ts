@@ -8,9 +8,9 @@ import { otherOrigin } from "./page-origin.js";
 type Headers = (name: string) => string | undefined;
 
 /**
- * Accepts only requests from processes on the same machine. A browser is such a process too, so requests from other
- * websites are rejected. They have a different `Origin` or, if their domain was pointed at this machine (DNS
- * rebinding), a different `Host`.
+ * Accepts only requests from processes on the same machine. A local browser could send requests on behalf of a remote
+ * website, so those are rejected too. Such requests are recognized by their `Origin` header or, if the website's domain
+ * was pointed at this machine (DNS rebinding), by their `Host` header.
  */
 export class ProtectedMode {
   /** The last `Host` header that was accepted, which need not be checked again. */
@@ -56,7 +56,8 @@ export class ProtectedMode {
 }
 
 /**
- * These headers reveal a proxy. A proxy on this machine has a local address, but may forward requests from anywhere.
+ * The headers that show that a request came through a proxy. A proxy on this machine has a local address, but may
+ * forward requests from anywhere.
  */
 const forwardingHeaders = [
   "x-forwarded-for",

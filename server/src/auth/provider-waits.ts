@@ -3,8 +3,8 @@
 import { type ClientNames, SharedLimit } from "@corvo/transport";
 
 /**
- * The maximum number of waiting checks. Each holds a request with up to 41 KiB of headers. One address may use half of
- * this limit.
+ * The maximum number of token verifications that may wait for the identity provider's signing keys. Each keeps a
+ * request with up to 41 KiB of headers in memory. One client address may use half of this limit.
  */
 const waitsMax = 2048;
 
@@ -23,8 +23,9 @@ export class ProviderWaits {
   }
 
   /**
-   * Runs a token check. If the limit is reached, the check still runs but may not wait, so forged tokens cannot lock
-   * out users whose signing key is already known.
+   * Runs `check`, which verifies a token. If too many verifications are already waiting for the provider's signing
+   * keys, `check` is called with `mayWait` set to false and can use only cached keys. A flood of forged tokens
+   * therefore cannot lock out users whose tokens were signed with a cached key.
    */
   async during<T>(peer: string, check: (mayWait: boolean) => Promise<T>): Promise<T> {
     const client = this.namesOf(undefined, peer);

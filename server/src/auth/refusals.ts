@@ -31,8 +31,9 @@ export function accessChanged(): RpcError {
 }
 
 /**
- * Returns the error that ends a call that has outlasted its token. It is not `UNAUTHENTICATED`, because clients give up
- * on that. They retry this error with their current token, and are rejected only if that is still the expired one.
+ * Returns the error for a call whose token expired while the call was running. The code is not `UNAUTHENTICATED`,
+ * because clients do not retry that code. Clients retry this error with their current token, which succeeds if they
+ * have refreshed the token in the meantime.
  */
 export function tokenExpiredDuringCall(): RpcError {
   return rejected(

@@ -11,7 +11,7 @@ import type { SingleSignOn } from "./single-sign-on.js";
 import type { SsoUser } from "./sso-user.js";
 
 const sessionMs = 12 * 3_600_000;
-/** The subject of sessions that were started with the admin password. */
+/** The value of `Session.subject` for users who signed in with the admin password. */
 const passwordSubject = "password";
 const ssoSubject = "sso-";
 /** The maximum length of a session cookie. Browsers reject cookies that are much longer. */
@@ -23,17 +23,20 @@ export interface Session {
   readonly id: string;
   /** Who signed in: a key's hash, `passwordSubject`, or `ssoSubject` followed by the encoded user. */
   readonly subject: string;
-  /** The result of `Sessions.markOf` for the subject. The session is valid only while that result stays the same. */
+  /**
+   * A fingerprint of the user's credential, from `Sessions.markOf`. The session becomes invalid when the fingerprint
+   * changes, for example because the API key is disabled.
+   */
   readonly mark: string;
-  /** The hash under which the engine stores the subject's sign-outs. */
+  /** The hash that identifies this user in the stored list of signed-out sessions. */
   readonly user: string;
   /** When the session expires, in Unix milliseconds. */
   readonly expiresAtMs: number;
 }
 
 /**
- * Issues and checks browser sessions. A session's cookie names its subject and is signed with the cluster's key, so
- * every node accepts it, even after a change of leader. Sessions are not stored: the log records only sign-outs.
+ * Issues and checks browser sessions. A session cookie says who signed in and is signed with the cluster's key, so
+ * every node accepts it, even after a change of leader. Sessions are not stored: the Raft log records only sign-outs.
  */
 export class Sessions {
   /** The sign-outs that have not been committed yet, by session ID. */
@@ -44,7 +47,10 @@ export class Sessions {
     private readonly directory: Directory,
     private readonly sso: SingleSignOn,
     readonly nowMs: () => number,
-    /** Users who signed in before the single sign-on flags or the admin password last changed must sign in again. */
+    /**
+     * When the single sign-on flags and the admin password last changed, in Unix milliseconds. Users who signed in with
+     * either of them before it changed must sign in again.
+     */
     private readonly changes: { ssoSinceMs: number; passwordSinceMs: number },
     private readonly keys: SigningKeys,
   ) {}
@@ -66,8 +72,9 @@ export class Sessions {
   }
 
   /**
-   * Returns a session for a single sign-on user who has no cookie, and undefined for other identities. Such a user is not
-   * stored anywhere, so only a session can describe them in a job token.
+   * Creates a session for a single sign-on user who has no session cookie, and returns undefined for other kinds of
+   * identity. The server does not store these users, so a job token that such a user creates must embed a session that
+   * holds the user's name and roles.
    */
   implicit({ credential, keyHash, name, namespace, role, roles }: Identity): Session | undefined {
     if (credential !== "sso") return undefined;
@@ -118,7 +125,10 @@ export class Sessions {
     return identity === undefined ? sessionEnded() : { session, identity };
   }
 
-  /** Returns the identity behind a session, or behind a job token without a session, which has `createdMs`. */
+  /**
+   * Returns the identity of whoever started a session or created a job token, or undefined if that identity is no
+   * longer valid. For a job token that was created without a session, pass the token's `createdMs`.
+   */
   identityOf(
     { subject, expiresAtMs, createdMs }: Pick<Session, "subject" | "expiresAtMs"> & { createdMs?: number },
     wanted: string,
@@ -141,11 +151,13 @@ export class Sessions {
   }
 
   /**
-   * Returns a value that changes whenever all sessions of a subject must end. It covers the admin password, the single
-   * sign-on settings, or a key's serial number and how often the key was disabled.
+   * Returns a fingerprint of the credential that `subject` signed in with. When the fingerprint changes, all sessions
+   * of that subject become invalid. It is derived from the admin password, from the single sign-on settings, or from an
+   * API key's serial number and the number of times that the key was disabled.
    *
    * A key that is deleted and created again has a new serial number, and stored settings that are changed back have a
-   * new time, so neither revives old sessions. For flags that are changed back, `identityOf` compares the times.
+   * new timestamp, so neither revives old sessions. Command-line flags that are changed back do restore the old
+   * fingerprint, so `identityOf` also rejects sessions that began before the flags last changed.
    */
   markOf(subject: string): string {
     if (subject === passwordSubject) return this.directory.passwordMark;
@@ -170,8 +182,8 @@ function textToSign(signed: string, { mark }: Session): string {
 }
 
 /**
- * Returns the hash under which a subject's sign-outs are stored. For a key this is the key's hash, so that the engine
- * can delete both together.
+ * Returns the hash under which a user's signed-out sessions are stored. For an API key this is the key's hash, so that
+ * the engine can delete those records when it deletes the key.
  */
 function userOf(subject: string): string {
   const isKey = subject !== passwordSubject && !subject.startsWith(ssoSubject);

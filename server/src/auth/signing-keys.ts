@@ -12,8 +12,8 @@ const fileName = "signing-key";
 
 /**
  * Signs sessions and derives generated API keys. The signing keys are not part of the replicated state, so someone who
- * reads a backup can do neither. A signature also depends on the secret in the state, so sessions become invalid when
- * another cluster's backup is restored.
+ * reads a backup cannot forge a session or derive a key. A signature also depends on a secret that is in the replicated
+ * state, so sessions become invalid when another cluster's backup is restored.
  */
 export class SigningKeys {
   constructor(
@@ -23,8 +23,8 @@ export class SigningKeys {
   ) {}
 
   /**
-   * Signs a text with the oldest key. While the cluster key is rotated to `NEW,OLD` node by node, all nodes know only
-   * the old key.
+   * Signs a text with the oldest signing key. A new cluster key is rolled out one node at a time, so during a rotation
+   * the oldest key is the only key that every node can verify.
    */
   sign(text: string): Buffer {
     return this.accepted(text).at(-1)!;

@@ -1,4 +1,5 @@
-// Authenticates users through an OpenID Connect provider or a SAML proxy, and follows changes to the settings for that.
+// Authenticates users through an OpenID Connect provider or a SAML proxy, and picks up changes to the single sign-on
+// settings at run time.
 
 import { hash } from "node:crypto";
 import type { BlockList } from "node:net";
@@ -44,8 +45,8 @@ export class SingleSignOn {
   }
 
   /**
-   * The effective settings. The same object is returned until an admin changes them, so callers can compare by
-   * identity.
+   * The single sign-on settings in effect, which combine the flags and the stored settings. The same object is returned
+   * until an admin changes the settings, so `===` detects a change.
    */
   get settings(): SsoSettings {
     const { engine, flags } = this.options;
@@ -109,8 +110,8 @@ export class SingleSignOn {
     const person = settings.samlHeaders ? this.behindProxy(header, peer) : undefined;
     if (person === undefined) return undefined;
     if ("roles" in person) return { person, expiresAtMs: 0, settings };
-    // A credential that comes with rejected headers counts as a guess, because a valid key would be accepted in their
-    // place.
+    // The SAML headers were rejected. If the request also has a credential, that counts as a guess, because a valid API
+    // key would have been accepted and so the response reveals whether the key is valid.
     return { refusal: person, isGuess: credentialOf(header) !== "" };
   }
 

@@ -11,9 +11,9 @@ import type { Log } from "../util/log.js";
 const fileName = "sso-flags";
 
 /**
- * Returns when this node's single sign-on flags last changed, in Unix milliseconds, or 0 if they never did. Older
- * sessions stay invalid even if the flags are changed back. A node without an issuer records its flags too, because an
- * admin can set an issuer at run time.
+ * Returns when this node's single sign-on flags last changed, in Unix milliseconds, or 0 if they never did. Single
+ * sign-on sessions from before that time are invalid, even if the flags are changed back. The flags are recorded even
+ * if they name no OpenID issuer, because an admin can set an issuer at run time.
  */
 export async function flagsSinceMs(dataDir: string, flags: SsoSettings, nowMs: number, log: Log): Promise<number> {
   const known = await readFile(join(dataDir, fileName), "utf8").catch(() => undefined);

@@ -80,7 +80,8 @@ export class Provider {
     return this.callProvider(client, async () => {
       const configuration = await this.configuration();
       const tokens = await oidc.authorizationCodeGrant(configuration, address, { ...checks, idTokenExpected: true });
-      // openid-client relies on the connection to the provider, so we verify the signature as for any other token.
+      // openid-client trusts the connection to the provider and does not check the ID token's signature, so we check it
+      // here.
       return this.verifier.verify(tokens.id_token!);
     });
   }

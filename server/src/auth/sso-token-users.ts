@@ -19,7 +19,10 @@ export type SignedIn =
     }
   | {
       readonly refusal: RpcError;
-      /** This is true if the request counts as a guessed credential, because the provider did not issue the token. */
+      /**
+       * This is true if the request counts towards blocking the client for guessing credentials, for example because
+       * the provider did not issue the token.
+       */
       readonly isGuess: boolean;
     };
 

@@ -16,9 +16,9 @@ export interface SsoUser {
 }
 
 /**
- * Returns the user that a token describes. Roles in the token's own claims take precedence over those of its groups,
- * and the default role applies if there are neither. If the token gives no access, it throws an error whose message is
- * meant for the user.
+ * Returns the user that a token describes. Roles that the token lists directly take precedence over roles that are
+ * mapped from the user's groups. If there are neither, the default role applies. Throws an error with a user-facing
+ * message if the token gives no access.
  */
 export function userOf({ issuer, subject, claims }: VerifiedToken, settings: SsoSettings): SsoUser {
   // Some providers send this claim as a string.
@@ -107,11 +107,11 @@ export function samlUser(header: (name: string) => string | undefined): SsoUser 
 const strongest = ["admin", "operator", "app", "worker", "readonly"];
 
 /**
- * Returns the namespace whose roles apply to a user's call. An admin of `default` always acts with that role. Other
+ * Returns the namespace whose roles apply to a user's call. For an admin of `default`, this is always `default`. Other
  * users get the namespace `wanted` if they have a role there.
  *
- * Otherwise they get their first namespace in alphabetical order, with `default` last. Operators of `default` can grant
- * roles in it, and doing so must not redirect another tenant's jobs there.
+ * Otherwise they get their first namespace in alphabetical order, with `default` last. That way, an operator who gives
+ * another tenant's user a role in `default` cannot cause that user's jobs to be enqueued in `default`.
  */
 export function namespaceOf({ roles }: SsoUser, wanted: string): string {
   const isOverAll = roles[defaultNamespace]?.includes("admin") === true;

@@ -18,8 +18,9 @@ export class Bucket {
   fullAtMs = 0;
 
   /**
-   * Takes tokens. Returns 0, or the time in ms until they are available. The bucket never holds more than `burst`, so a
-   * larger cost needs only one token. The rest becomes a debt, which delays the following calls.
+   * Takes `cost` tokens and returns 0. If there are too few, it takes nothing and returns the milliseconds until there
+   * are enough. A cost above `burst` could never be met, so it is accepted as soon as one token is available. The
+   * balance then goes negative, which delays later calls.
    */
   take(cost: number, rps: number, burst: number, nowMs: number): number {
     this.tokens = Math.min(burst, this.tokens + ((nowMs - this.sinceMs) * rps) / 1000);
@@ -38,9 +39,12 @@ class Client {
   readonly write = new Bucket();
 }
 
-/** Clients whose buckets are full are forgotten at this interval. */
+/** How often the rate limiter removes clients whose token buckets have refilled completely, in milliseconds. */
 const sweepIntervalMs = 10 * 60_000;
-/** With more clients than this, the oldest is forgotten. If it calls again, it starts with full buckets. */
+/**
+ * The maximum number of clients that the rate limiter tracks. Beyond that, the oldest client is removed, and starts
+ * with full token buckets if it calls again.
+ */
 const clientsMax = 100_000;
 
 /** Keeps a token bucket for each client's reads, and another for its writes. */

@@ -1,5 +1,5 @@
-// Reads single fields from encoded requests, so that authorization can check a batch's size or a guarded field before
-// the handler runs.
+// Reads single fields from encoded requests before the handler runs. Authorization uses this to find the size of a
+// batch, and to detect fields that need an extra permission.
 
 import type { DescField, DescMessage, MessageShape } from "@bufbuild/protobuf";
 import * as codeq from "@corvo/gen/codeq/v1/task_pb.js";
@@ -16,7 +16,10 @@ import { decode } from "../util/messages.js";
 /** Reads a number from an encoded request, or returns undefined if the request is malformed. */
 export type Count = (request: Uint8Array) => number | undefined;
 
-/** A request larger than this gets its own reader, because a reader's lists never shrink once they have grown. */
+/**
+ * A request with more bytes than this is parsed with a new reader instead of the shared reader, because a reader's
+ * internal arrays never shrink and would keep holding that memory.
+ */
 const sharedBytesMax = 256 * 1024;
 
 function counter<R extends { read(buf: Uint8Array): R }>(Reader: new () => R, count: (reader: R) => number): Count {
@@ -31,7 +34,10 @@ function counter<R extends { read(buf: Uint8Array): R }>(Reader: new () => R, co
   };
 }
 
-/** Creates a counter for a method whose handler decodes its request with protobuf-es. */
+/**
+ * Returns a `Count` function that decodes the whole request with protobuf-es. Use it for methods whose handlers decode
+ * their requests in the same way.
+ */
 function decoding<M extends DescMessage>(schema: M, count: (request: MessageShape<M>) => number): Count {
   return (request) => {
     try {
@@ -69,8 +75,9 @@ const counters = new Map<DescField, Count>([
 ]);
 
 /**
- * Returns a function that reads the length of a list or a string, or the value of a number or a flag. It uses the same
- * parser as the handler, because a request could otherwise mean one thing to authorization and another to its handler.
+ * Returns a function that reads `field` from an encoded request as a number: the length of a list or string, or the
+ * value of a number or boolean. It uses the same parser as the method's handler, so that a crafted request cannot mean
+ * one thing to authorization and another to the handler.
  */
 export function countOf(field: DescField): Count {
   const count = counters.get(field);

@@ -37,7 +37,10 @@ class Client {
  */
 export class WrongCredentials {
   private readonly clients = new Map<string, Client>();
-  /** When the last block ends. It is usually 0, which means that no client is blocked. */
+  /**
+   * The time at which the longest-lasting block on any client expires, in milliseconds. It is usually 0, which means
+   * that no client is blocked.
+   */
   private lastBlockEndsMs = 0;
 
   constructor(

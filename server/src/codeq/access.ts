@@ -66,7 +66,10 @@ const limited: Readonly<Record<"producer" | "worker" | "admin", LimitedOperation
   admin: "cleanup",
 };
 
-/** The access that a Corvo credential must keep for as long as its stream is open. */
+/**
+ * The permissions that a caller with a Corvo credential, such as an API key, needs in order to open each kind of codeQ
+ * stream and keep it open.
+ */
 export const streamAccess = {
   producer: accessOf(WorkerService.method.enqueue, restExtensions),
   worker: accessOf(WorkerService.method.fetch, restExtensions),
@@ -119,8 +122,8 @@ export class CodeqAccess {
   }
 
   /**
-   * Wraps the server's authentication. `usual` still handles all other methods, and codeQ callers with a Corvo
-   * credential.
+   * Returns an authentication function that also accepts codeQ tokens. It delegates to `usual`, the server's normal
+   * authentication, for methods outside the codeQ API and for codeQ requests that use a Corvo credential.
    */
   before(usual: Authenticate): Authenticate {
     return (header, path, peer, call) => {
@@ -138,7 +141,10 @@ export class CodeqAccess {
     return need !== undefined && this.hasTokens(need.kind) && (header("x-api-key") ?? "") === "";
   }
 
-  /** Returns the caller of a request that `needsToken`, if it would be admitted. It spends no rate limit. */
+  /**
+   * Returns the caller of a request with a codeQ token, or undefined if the request would be rejected. This does not
+   * count against the rate limit. Call it only if `needsToken` returns true.
+   */
   async peek(header: (name: string) => string | undefined, path: string, peer: string): Promise<Principal | undefined> {
     const who = await this.admit({ ...needs.get(path)!, limit: undefined }, header, peer);
     return who instanceof RpcError ? undefined : who;
@@ -184,8 +190,9 @@ export class CodeqAccess {
   }
 
   /**
-   * Blocks clients that guess static tokens, which can be short, in the same way as clients that guess API keys. This
-   * must be synchronous, because concurrent requests would otherwise all be checked before the first one is counted.
+   * Blocks clients that try to guess static tokens, which can be short, in the same way as clients that guess API keys.
+   * This method must be synchronous. Otherwise many concurrent guesses could pass the check before the first is
+   * counted.
    */
   private rejectGuesses(token: string, header: (name: string) => string | undefined, peer: string): void {
     const isBlocked = this.guard.blocked(header, peer);
@@ -196,8 +203,8 @@ export class CodeqAccess {
   }
 
   /**
-   * Returns the rate limit key of a valid token. It omits a JWT's signature, because the holder can encode that in many
-   * valid ways.
+   * Returns the key under which a valid token is rate limited. A JWT's signature is left out of the key, because a
+   * client could otherwise evade the limit by encoding the same signature in different ways.
    */
   private bucketOf(token: string): string {
     const whole = hashOf(token);

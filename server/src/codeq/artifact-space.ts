@@ -6,10 +6,10 @@ import { join, resolve } from "node:path";
 import { type DiskSpace, diskSpace } from "@corvo/storage";
 import { rejected } from "@corvo/transport";
 
-/** Artifacts always leave this much of the disk free, or a tenth of the file system if that is less. */
+/** Artifact files must leave this many bytes free on the disk, or a tenth of the file system's size if that is less. */
 const floorBytesMax = 1024 ** 3;
 
-/** Records how much space the files of one result use. */
+/** Records how many bytes the artifact files of one task result use, and which namespace they count against. */
 interface Receipt {
   taskId: string;
   namespace: string;
@@ -26,19 +26,25 @@ export function deleteArtifacts(directory: string, taskId: string): Promise<void
 }
 
 /**
- * Counts the size of artifact files by namespace, and deletes the files of tasks that no longer exist. Each result has
- * a receipt, which is an empty file whose name holds the task ID, the namespace and the size. Each cluster has its own
- * folder of receipts, because codeQ and other servers may share the directory.
+ * Tracks how much disk space each namespace's artifact files use, and deletes the files of tasks that no longer exist.
+ * Usage is recorded in one "receipt" per task result: an empty file whose name contains the task ID, the namespace and
+ * the size. Each cluster has its own receipt folder, because codeQ and other servers may share the artifact directory.
  */
 export class ArtifactSpace {
   private readonly receipts: string;
   private counted: { term: number; bytes: Promise<Map<string, number>> } | undefined;
   /** The size of the files that are being written, which the file system may not count yet. */
   private writingBytes = 0;
-  /** The receipts whose tasks the previous sweep did not find. */
+  /**
+   * The names of the receipt files whose tasks were missing during the previous `sweep`. If a task is still missing in
+   * the next sweep, its artifacts are deleted.
+   */
   private missing = new Set<string>();
 
-  /** The value of `term` must change whenever another node may have written files, so that they are counted again. */
+  /**
+   * `term` must return a different number whenever another node may have written artifact files, such as after a change
+   * of leader. The disk usage is then counted again.
+   */
   constructor(
     readonly directory: string,
     clusterId: string,
@@ -49,9 +55,10 @@ export class ArtifactSpace {
   }
 
   /**
-   * Reserves space, calls `write`, and returns a function that releases the space. A namespace may use at most as much
-   * as remains free, so some space is always left for others. Set `replaces` if `write` overwrites files. That cannot
-   * be undone, so the space is then not released.
+   * Reserves disk space for artifact files, calls `write`, and returns a function that releases the reservation. A
+   * namespace may not use more space than would remain free, so some is always left for other namespaces. Set
+   * `replaces` if `write` overwrites existing files. An overwrite cannot be undone, so the reservation is then never
+   * released here.
    */
   async take(receipt: Receipt, write: () => Promise<void>, replaces = false): Promise<() => Promise<void>> {
     const { taskId, namespace, bytes } = receipt;
@@ -62,7 +69,7 @@ export class ArtifactSpace {
     const release = async (): Promise<void> => {
       if (!isFinal) await this.remove(name, receipt, held);
     };
-    // The space is counted before the next `await`, so that concurrent results see each other's reservations.
+    // The reservation is recorded before the next `await`, so that concurrent calls to `take` see it.
     const own = (held.get(namespace) ?? 0) + bytes;
     held.set(namespace, own);
     const writing = (this.writingBytes += bytes);
@@ -88,8 +95,8 @@ export class ArtifactSpace {
   }
 
   /**
-   * Deletes the files of tasks that two consecutive sweeps have not found. One sweep is not enough, because a leader
-   * may not know yet that it has been replaced. Calls must not overlap.
+   * Deletes the artifact files of tasks that were missing in two consecutive sweeps. One sweep is not enough, because a
+   * node that has just lost leadership without noticing does not know the newest tasks. Calls must not overlap.
    */
   async sweep(mayExist: (taskId: string, namespace: string) => Promise<boolean>, stop?: AbortSignal): Promise<void> {
     const before = this.missing;

@@ -8,7 +8,8 @@ import type { CodeqDeps } from "./deps.js";
 import { jobIdOf } from "./ids.js";
 
 /**
- * Starts the sweeps. A shard's leader deletes the files of its jobs, whether retention or a deletion has removed them.
+ * Starts periodically deleting the artifact files of jobs that no longer exist, whether they expired or were deleted by
+ * a user. A node does this only for the shards that it leads.
  */
 export function startArtifactSweeps(ofShards: readonly CodeqDeps[]): Closable {
   const [{ artifactSpace, namespaces, options, log, clock }] = ofShards;

@@ -30,8 +30,8 @@ interface ArtifactStorage {
 }
 
 /**
- * The settings that mean a directory on this node only: none at all, and codeQ's default, which configurations often
- * repeat.
+ * The values of `localArtifactsDir` that are assumed to be local to this node rather than shared. These are the empty
+ * value and codeQ's default path, which many configuration files set explicitly.
  */
 const localDirectories = ["", "/tmp/codeq-artifacts"];
 
@@ -41,8 +41,8 @@ export function artifactStorageOf({ artifactSpace, membership, options }: CodeqD
 }
 
 /**
- * The maximum total size, in Base64, of the artifacts that are stored with one job. A failed task keeps them in its
- * checkpoint, along with its error.
+ * The maximum total size, in Base64 bytes, of the artifacts that are stored inside a job instead of as files. For a
+ * failed task, they are stored in the job's checkpoint together with the error.
  */
 const withJobBytesMax = 176 * 1024;
 /**
@@ -55,8 +55,8 @@ const namePartsMax = 8;
 /** An artifact's name is limited because Node takes quadratic time to resolve a path. */
 const nameLengthMax = 1024;
 /**
- * Each file, directory and receipt counts this much in addition to its content. Common file systems have one inode per
- * 16 KiB.
+ * The disk usage, in bytes, that is charged for each file or directory on top of its content. Common file systems have
+ * one inode per 16 KiB, so this keeps many tiny files from exhausting the inodes.
  */
 const entryBytes = 16 * 1024;
 
@@ -193,7 +193,9 @@ function notWritten(name: string, cause: unknown): RpcError {
   );
 }
 
-/** By default, macOS ignores the case and the Unicode form of file names. */
+/**
+ * Reports whether two paths name the same file. By default, macOS ignores case and Unicode normalization in file names.
+ */
 function isSameFile(a: string, b: string): boolean {
   return process.platform === "darwin" ? a.normalize().toLowerCase() === b.normalize().toLowerCase() : a === b;
 }

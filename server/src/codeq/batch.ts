@@ -8,8 +8,8 @@ import { endOfBatch } from "../tracing/spans.js";
 import type { CodeqDeps } from "./deps.js";
 
 /**
- * After an error with one of these codes, the items are not tried separately. The command may have been executed, or
- * any other command would fail too.
+ * If a batch fails with one of these error codes, its items are not retried one by one. Either the batch may have been
+ * applied after all, or the individual commands would fail too.
  */
 const final = new Set(["unknown", "internal", "unavailable"]);
 
@@ -39,8 +39,9 @@ export async function executeBatch(
 const runningMax = 64;
 
 /**
- * Fills in a batch's missing responses by calling `respond` for each, in order. Even a short item can copy a whole job,
- * so the items take turns with other clients' reads. Throws if the caller has disconnected.
+ * Fills each undefined entry of `responses` by calling `respond` with its index, in order. Even a small item can cause
+ * a whole job to be copied, so the items are scheduled fairly with other clients' reads. Throws if the caller has
+ * disconnected.
  */
 export async function completeRemaining<T>(
   { readTurns }: CodeqDeps,

@@ -8,8 +8,8 @@ interface Shared {
 }
 
 /**
- * Runs operations as parts of a call that can last for months. The abort handlers that a part registers are removed
- * when it ends.
+ * Runs short operations, called parts, within a long-lived call such as a stream. The abort handlers that a part
+ * registers are removed when the part ends, so they do not pile up on a call that stays open for months.
  */
 export class CallParts {
   private readonly shared: Shared = { aborts: new Set(), over: false };
@@ -36,8 +36,8 @@ export class CallParts {
 }
 
 /**
- * A view of the whole call with its own principal and abort handlers. It is a class because `Object.create` would give
- * each part a new hidden class in V8.
+ * The `Call` object for one operation within a long-lived call. It has its own principal and abort handlers, and
+ * delegates everything else. It is a class because `Object.create` would make V8 create a hidden class per instance.
  */
 class Part implements Call {
   private own: (() => void)[] | undefined;

@@ -22,7 +22,7 @@ export async function taskCallback(
 ): Promise<Message | number | undefined> {
   const record = event.place && (await deps.archive.read(event.place).catch(ignoreErased));
   const job = record ? deps.replica.engine.readEnded(record) : await endedJob(deps, event.jobId);
-  // A task's child inherits its tags, but is not a task.
+  // A child job inherits the tags of the codeQ task that enqueued it, but is not a task itself, so it is excluded here.
   const result = job?.parentId === "" && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;
   const waitMs = deps.codeq.buckets.webhook.waitMs(event.url, "task_result");
@@ -46,15 +46,16 @@ export async function taskCallback(
 }
 
 /**
- * Ignores an unreadable record, which may have been erased while its callback was a dead letter. The archive reports
- * real damage itself.
+ * Swallows the error for an unreadable archive record. The job may simply have been erased while its failed callback
+ * was waiting to be retried. The archive reports real corruption separately.
  */
 function ignoreErased(cause: unknown): undefined {
   if (!(cause instanceof ArchiveDamaged)) throw cause;
 }
 
 /**
- * Ignores a record that has no intact copy left. Other damage is rethrown, so that the callback waits for the repair.
+ * Swallows the error for a damaged job record of which no intact copy is left. If the record can still be repaired, the
+ * error is rethrown, so that the callback waits for the repair.
  */
 function ignoreLost(cause: unknown): undefined {
   if (!(cause instanceof JobDamaged && cause.lostAt !== undefined)) throw cause;
@@ -68,8 +69,8 @@ function traceHeaders(job: JobRecord): Record<string, string> {
 }
 
 /**
- * Looks up a finished job's latest record by its ID. This is needed because a restore into several shards moves records
- * to other places.
+ * Looks up a finished job in the archive by its ID. This is the fallback when the archive position saved with a
+ * callback is no longer valid, as happens when a backup is restored into several shards.
  */
 async function endedJob({ replica }: Pick<CodeqDeps, "replica">, id: string) {
   const parsed = parseJobId(id);

@@ -11,7 +11,7 @@ export interface WorkerRights {
   /** The worker ID under which the caller holds tasks. */
   readonly id: string;
   readonly scopes: readonly string[];
-  /** The commands whose tasks the worker may claim and finish. `*` means all commands. */
+  /** The task types ("commands" in codeQ) that the worker may claim and finish. `*` means all types. */
   readonly eventTypes: readonly string[];
 }
 
@@ -36,7 +36,10 @@ export class CodeqCaller extends Principal {
     return this.isOfCorvo ? super.credentialKind : "codeq_token";
   }
 
-  /** Callers with a codeQ token have the rate limits of the codeQ settings instead. */
+  /**
+   * Corvo's rate limits apply only to callers with a Corvo credential. Callers with a codeQ token are limited by the
+   * codeQ settings instead.
+   */
   override get hasRateLimit(): boolean {
     return this.isOfCorvo;
   }

@@ -1,4 +1,5 @@
-// Implements codeQ's claims as fetches. A task's command corresponds to a queue.
+// Implements codeQ's claim requests, with which workers lease tasks, on top of Corvo's fetch. In codeQ, a task's type
+// is called its "command", and each command maps to one Corvo queue.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import type { JobBrief } from "@corvo/engine";
@@ -23,7 +24,9 @@ import { memoryOfFetch } from "./memory.js";
 import { commandOf, queueOf } from "./task.js";
 
 export interface ClaimOptions {
-  /** The commands to claim tasks for. If the list is empty, the caller's event types are used. */
+  /**
+   * The task types ("commands" in codeQ) to claim. If the list is empty, all types that the caller may claim are used.
+   */
   commands: readonly string[];
   leaseSeconds: number;
   count: number;
@@ -33,19 +36,20 @@ export interface ClaimOptions {
 }
 
 /**
- * How often a claim for any command looks for new queues. It uses `noQueuesMs` instead while the tenant has no queue.
+ * How often a waiting claim that accepts any task type checks for newly created queues, in milliseconds. While the
+ * tenant has no queues at all, the shorter `noQueuesMs` is used instead.
  */
 const newQueuesMs = 1000;
 const noQueuesMs = 100;
 /**
- * Each waiting claim lengthens the pauses of its tenant's other claims by this much, so that together they look for
- * queues at most about 100 times a second.
+ * Waiting claims that accept any task type poll for new queues. Each such claim adds this many milliseconds, on
+ * average, to the polling interval of the tenant's other claims, which caps a tenant at about 100 polls per second.
  */
 const pausePerClaimMs = 10;
 
 /** Leases tasks for workers. */
 export class TaskClaims {
-  /** The number of running claims for any command, by namespace. */
+  /** For each namespace, the number of claim requests in progress that accept any task type. */
   private readonly waiting = new Map<string, number>();
   private releasing: Promise<unknown> = Promise.resolve();
 
@@ -66,8 +70,9 @@ export class TaskClaims {
   }
 
   /**
-   * Releases the tasks of a claim that could not be delivered. Claims are released one at a time, because each job
-   * needs a command, and all of a stream's claims together could fill the replica's queue.
+   * Returns claimed tasks to their queues when they could not be sent to the worker. Calls run one after another,
+   * because each job needs its own Raft command, and releasing all of a stream's tasks at once could overflow the queue
+   * of pending commands.
    */
   giveBackAll(call: Call, jobs: readonly JobBrief[]): Promise<unknown> {
     const one = (job: JobBrief): Promise<void> => release(this.deps, call, job.id, job.fence);
@@ -75,17 +80,18 @@ export class TaskClaims {
   }
 
   /**
-   * Claims tasks of any command. New queues can appear during the wait, so it repeats the fetch with a fresh list of
-   * queues.
+   * Claims tasks from any of the tenant's queues. New queues can appear during the wait, so the fetch is repeated with
+   * a fresh list of queues.
    */
   private async claimAnyCommand(call: Call, options: ClaimOptions, namespace: string): Promise<JobBrief[]> {
     const { readTurns, replica, clock } = this.deps;
     const untilMs = clock.monotonicMs() + options.waitMs;
     const attempts = new CallParts(call);
     for (;;) {
-      // Listing the queues takes a turn, because there can be 100,000 queues and as many claims.
+      // Listing the queues can be slow, because there can be 100,000 of them and as many waiting claims. It is
+      // therefore scheduled fairly with other clients' reads.
       await readTurns.next(call);
-      // The caller may have lost access between two fetches, when nothing was watching it.
+      // A revoked key ends a fetch only while that fetch is waiting, so access is checked again between fetches.
       this.deps.guard.checkAgain(call);
       const queues = claimableQueues(this.deps, call);
       const leftMs = Math.max(0, untilMs - clock.monotonicMs());
@@ -100,8 +106,8 @@ export class TaskClaims {
         return [];
       });
       if (jobs.length > 0 || call.aborted || clock.monotonicMs() >= untilMs || replica.serving === false) return jobs;
-      // A fetch that returns early, for example because the server is stopping, ends the claim. The next fetch would
-      // not wait either.
+      // If the fetch returned empty well before its timeout, for example because the server is stopping, the claim
+      // ends. Another fetch would also return at once, and this would become a busy loop.
       if (clock.monotonicMs() - startMs < pauseMs / 2) return [];
     }
   }
@@ -125,8 +131,8 @@ export function pause(clock: Clock, call: Call, ms: number): Promise<void> {
 }
 
 /**
- * Returns the commands to claim, in order, or undefined for any command. Throws if the caller may not claim one of
- * them.
+ * Returns the task types ("commands" in codeQ) to claim, in order, or undefined if any type will do. Throws if the
+ * caller asked for a type that it may not claim.
  */
 function allowedCommands(call: Call, asked: readonly string[]): readonly string[] | undefined {
   const { eventTypes } = codeqCaller(call).rights;
@@ -141,7 +147,10 @@ function allowedCommands(call: Call, asked: readonly string[]): readonly string[
   return commands;
 }
 
-/** Returns as many of the tenant's queues as one fetch can name. Queues with pending tasks come first. */
+/**
+ * Returns the names of the tenant's queues, up to the maximum that one fetch may list. Queues with pending tasks come
+ * first.
+ */
 function claimableQueues(deps: CodeqDeps, call: Call): string[] {
   const most = limits.fetchQueuesMax;
   const full: string[] = [];
@@ -167,7 +176,8 @@ async function lease(
   const bytes = encode(FetchBatchRequestSchema, request);
   const { command } = validated(deps, call, commandRule(Verb.FETCH_BATCH), bytes);
   const query = { queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
-  // The fetch's memory is counted separately, because even a short claim can cause a fetch that names 100 queues.
+  // The fetch's memory is reserved separately from that of the claim request, because even a tiny request can expand
+  // into a fetch that lists 100 queues.
   const memory = deps.codeqMemory.forClaim(call, waitMs > 0 ? memoryOfFetch(bytes.length, queues.length) : 0);
   let response: Uint8Array | undefined;
   try {
@@ -202,9 +212,9 @@ function countFitting(jobs: readonly JobBrief[], bytesMax: number): number {
   return jobs.length;
 }
 
-/** Returns a task that the worker never received to its queue, without counting the attempt. */
+/** Puts a claimed task back in its queue because the worker never received it. This does not count as an attempt. */
 async function release(deps: CodeqDeps, call: Call, jobId: string, fence: number): Promise<void> {
   const request = { jobId, fence: BigInt(fence) };
-  // If the release fails, the task returns when its lease expires.
+  // If the release fails, the task goes back to its queue when its lease expires.
   await submit(deps, call, Verb.RELEASE, ReleaseRequestSchema, request).catch(() => {});
 }

@@ -48,8 +48,8 @@ interface Item {
 
 const keyBytesMax = 128;
 /**
- * How many deleted tasks with the same idempotency key are skipped. Each costs a command, and a caller of Corvo's own
- * API could arrange them in a cycle.
+ * The maximum number of deleted tasks with the same idempotency key that `create` skips before it gives up. Each skip
+ * costs a Raft command, and without a limit, specially crafted keys could make `create` loop forever.
  */
 const deletedMax = 16;
 
@@ -65,7 +65,8 @@ export class TaskCreator {
       const id = await this.add(call, task, key === "" ? "" : key + suffix);
       const record = findBrief(this.deps, call, id) ?? (await findLikelyLive(this.deps, call, id));
       if (record !== undefined) return record;
-      // The job with this key was deleted. Its successor uses the key with the deleted job's ID appended.
+      // The idempotency key belongs to a job that was deleted. To create a new job, the next round uses the key with
+      // the deleted job's ID appended.
       if (key === "" || suffix.endsWith(id))
         throw rejected("UNAVAILABLE", "the task was deleted immediately after it was created");
       suffix = ` ${id}`;
@@ -82,9 +83,9 @@ export class TaskCreator {
   }
 
   /**
-   * Creates tasks with one command, and returns their job IDs. If that command is rejected, it tries again with only
-   * the valid tasks, and then with one command for each queue. A task gets no ID if it was left out, rejected or a
-   * duplicate, and `createId` then gives its result.
+   * Creates tasks with a single batch enqueue, and returns their job IDs. If the batch is rejected, it tries again with
+   * only the valid tasks, and then with one batch for each queue. The ID is undefined for a task that was skipped,
+   * rejected or a duplicate. Call `createId` for such a task to get its ID or its error.
    */
   async addTogether(call: Call, tasks: readonly (NewTask | undefined)[]): Promise<(string | undefined)[]> {
     const { codeq, payloadBytesMax } = this.deps.options;
@@ -143,8 +144,8 @@ export class TaskCreator {
 }
 
 /**
- * Returns codeQ's message for an invalid webhook URL. codeQ accepts private addresses, so the error for one also
- * explains the remedy.
+ * Returns codeQ's error message for an invalid webhook URL. Corvo rejects private addresses that codeQ accepts, so in
+ * that case the message also keeps Corvo's explanation of what to do.
  */
 function webhookError({ message }: RpcError): string {
   return message.endsWith(privateHostText(""))
@@ -177,7 +178,7 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
   const queue = queueOf(command);
   if (!isCommand(command)) throw invalidRequest("invalid command");
   let tags: Record<string, string> | undefined;
-  // A task with a webhook always gets the command tag, which tells the callback that the job is a task.
+  // A task with a webhook always gets `commandTag`, because that tag makes the webhook use codeQ's payload format.
   if (command !== queue || webhook !== "") (tags ??= {})[commandTag] = command;
   if (traceState !== "") (tags ??= {})[traceStateTag] = traceState.slice(0, 512);
   const most = Math.min(maxAttempts > 0 ? maxAttempts : settings.maxAttemptsDefault, limits.attemptsMax);

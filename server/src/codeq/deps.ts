@@ -1,5 +1,5 @@
-// Declares what the API for codeQ clients needs. That API translates their calls into Corvo's fetches, searches and
-// commands.
+// Declares the dependencies of the codeQ-compatible API, which translates requests from codeQ clients into Corvo's
+// fetches, searches and commands.
 
 import type { ServiceDeps } from "../api/services/deps.js";
 import type { searchService } from "../api/services/search.js";

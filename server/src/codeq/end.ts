@@ -50,7 +50,10 @@ export interface Completion {
 
 type Result = ReturnType<typeof resultOf>;
 
-/** The status `FAILED` cancels the job with a `Release` command, so it needs that method's permission. */
+/**
+ * Reporting a task as `FAILED` cancels its job with a `Release` command, so the worker needs permission to call
+ * `Release`.
+ */
 const releaseAccess = accessOf(WorkerService.method.release, restExtensions);
 
 /** Executes a worker's requests for the tasks that it holds, and translates errors into codeQ's messages. */
@@ -110,8 +113,8 @@ export class TaskHolder {
     const refusal = ending.status === "FAILED" ? denied(codeqCaller(call), releaseAccess) : undefined;
     if (refusal !== undefined) throw refusal;
     if (ending.artifacts.length === 0) return this.end(call, job, ending, []);
-    // A task's results are stored one at a time, so that one that will be rejected cannot replace the accepted result's
-    // files.
+    // Concurrent results for the same task are stored one at a time. Otherwise a result that is about to be rejected
+    // could overwrite the artifact files of the accepted result.
     const store = async (): Promise<string> => {
       await this.held(call, id, "not-in-progress");
       const { artifacts, discard } = await storeArtifacts(
@@ -132,8 +135,9 @@ export class TaskHolder {
   }
 
   /**
-   * Completes several tasks with one command, in which the engine checks who holds them. The list is true for each task
-   * that was completed, and can be empty if none was. Call `finish` for the others to get their results.
+   * Completes several tasks with a single batch ack, in which the engine checks that the caller holds each lease.
+   * Returns one boolean per task, which is true if the task was completed, or an empty list if the batch was not
+   * applied. Call `finish` for each task that was not completed.
    */
   async completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
     const { deps } = this;
@@ -184,8 +188,8 @@ export class TaskHolder {
   }
 
   /**
-   * Returns a task's job, and throws unless the caller holds it. `late` is the error to use if the job is no longer
-   * active.
+   * Returns a task's job, and throws unless the caller holds its lease. `late` selects the error that is thrown if the
+   * job is no longer active.
    */
   private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobBrief> {
     const job = findBrief(this.deps, call, jobIdOf(id)) ?? (await findTask(this.deps, call, id, findLikelyLive));
@@ -223,8 +227,9 @@ function holds(call: Call, job: Pick<JobBrief, "workerId" | "queue">): boolean {
 }
 
 /**
- * Reports whether a worker may claim tasks from all of these queues. An undefined queue stands for a task that is not
- * live. This is checked because a matching worker ID proves nothing: a stream chooses its own ID.
+ * Reports whether a worker may claim tasks from all of these queues. An undefined entry means that the task has
+ * finished or does not exist. Comparing worker IDs is not enough, because a client can choose any worker ID for its
+ * stream.
  */
 function worksOn({ eventTypes }: WorkerRights, queues: readonly (string | undefined)[]): boolean {
   if (eventTypes.includes("*")) return true;

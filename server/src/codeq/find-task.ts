@@ -11,8 +11,8 @@ import { jobIdOf } from "./ids.js";
 const uuid = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 
 /**
- * Returns the job of one of the caller's tasks. For a day after `corvo import codeq`, an imported task is also found by
- * its old ID, which is part of its idempotency key.
+ * Returns the job for one of the caller's tasks. For a day after an import from codeQ, a task can also be found by its
+ * original codeQ ID, which the import stores in the job's idempotency key.
  */
 export async function findTask(
   deps: CodeqDeps,
@@ -26,15 +26,19 @@ export async function findTask(
   return imported === undefined ? undefined : find(deps, call, imported);
 }
 
-/** Returns a job if it is live. Most jobs that workers name are, and this lookup needs no `await`. */
+/**
+ * Returns a summary of a job that is still in memory, or undefined for any other job. This synchronous lookup is the
+ * fast path, because workers mostly refer to jobs that have not finished yet.
+ */
 export function findBrief(deps: CodeqDeps, call: Call, jobId: string): JobBrief | undefined {
   const id = parseJobId(jobId);
   return id && readsOf(deps, call).briefOfLive(id);
 }
 
 /**
- * Works like `findJob`, for callers that expect a live job. A namespace's finished jobs are read one at a time, because
- * a small batch can ask for thousands of them and each read holds a whole job in memory.
+ * Works like `findJob`, for callers that expect the job to be unfinished. If it has finished, it is read from disk, one
+ * job at a time per namespace, because a small batch can ask for thousands of jobs and each read holds a whole job in
+ * memory.
  */
 export function findLikelyLive(deps: CodeqDeps, call: Call, jobId: string): Promise<JobRecord | undefined> {
   const id = parseJobId(jobId);

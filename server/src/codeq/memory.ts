@@ -1,38 +1,42 @@
-// Limits the memory that codeQ callers hold with stream events in progress and with waiting claims.
+// Limits the memory used by codeQ stream messages that are being processed, and by claim requests that wait for tasks.
 
 import { Budget, type BudgetPart, type Call, type ClientNames, rejected } from "@corvo/transport";
 
 const eventsBytesMax = 192 * 1024 * 1024;
 /**
- * The memory for all waiting claims. One key gets a third, which is enough for all the fetches that it may have waiting
- * if each names a few commands.
+ * The memory limit, in bytes, for all claim requests that are waiting for tasks. One API key may use a third of it.
+ * That is enough for the key's maximum number of waiting requests, as long as each lists only a few task types.
  */
 const claimsBytesMax = 384 * 1024 * 1024;
 
 /** The estimated memory of the promises and call objects for one stream event. */
 const eventBytes = 4096;
-/** The estimated memory of a batch item with its outcome, or of a claim's place in one queue's line. */
+/**
+ * The estimated bytes of memory for one batch item and its result, or for one entry in a queue's list of waiting
+ * fetches.
+ */
 const itemBytes = 256;
 
 /**
- * Estimates the memory of a stream event with this size and this many list items. Its bytes are kept, and decoded
- * strings can take twice as much again.
+ * Estimates the bytes of memory needed to process a stream message that is `bytes` long and has `items` list items. The
+ * size counts three times: once for the encoded message, and twice for the strings decoded from it.
  */
 export function memoryOfEvent(bytes: number, items: number): number {
   return eventBytes + 3 * bytes + itemBytes * items;
 }
 
 /**
- * Estimates the memory of a waiting fetch. Each queue name is held in the command, and as strings with and without the
- * namespace.
+ * Estimates the bytes of memory that a waiting fetch uses. The encoded command counts five times, because each queue
+ * name is also kept as two strings, with and without the namespace prefix.
  */
 export function memoryOfFetch(commandBytes: number, queues: number): number {
   return 5 * commandBytes + itemBytes * queues;
 }
 
 /**
- * Budgets the memory that codeQ callers hold beyond the messages that the transport counts. It is separate from the
- * transport's budget, which ends streams when it is full, because codeQ's clients do not reconnect.
+ * Limits the memory that codeQ requests use while they are processed or wait for tasks. The transport has its own
+ * memory limit for messages, but it closes streams when that limit is reached. codeQ clients do not reconnect, so this
+ * memory is counted separately.
  */
 export class CodeqMemory {
   private readonly events: Budget;

@@ -9,9 +9,12 @@ import { Distribution, register } from "../monitoring/metrics/distribution.js";
 import type { LimitedOperation } from "./buckets.js";
 import { queueOf } from "./task.js";
 
-/** codeQ reports these commands even if they have no tasks. */
+/** The task types ("commands") for which codeQ always reports metrics, even if they have no tasks. */
 const builtIn = ["GENERATE_MASTER", "GENERATE_CREATIVE"];
-/** Commands beyond this number share the label `other`, because each command costs a dozen series. */
+/**
+ * The maximum number of distinct `command` labels. Further task types share the label `other`, because each label adds
+ * about a dozen time series.
+ */
 const commandsMax = 1000;
 const otherCommands = "other";
 const secondsBuckets = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600, 1800, 3600];
@@ -30,7 +33,10 @@ class Tally {
 /** Collects metrics under codeQ's names and labels. The counters cover what this node has served since it started. */
 export class CodeqMetrics {
   private readonly registry = new Registry();
-  /** Maps each queue to its label, which is the command in the spelling that was seen first. */
+  /**
+   * Maps each queue name to its `command` label. Commands are case-insensitive, so the label uses the first spelling
+   * seen.
+   */
   private readonly commands = new Map(builtIn.map((command) => [queueOf(command), command]));
   /** The tally for each command label. */
   private readonly tallies = new Map<string, Tally>();
@@ -62,7 +68,7 @@ export class CodeqMetrics {
   /** The response that is being rendered. Concurrent scrapes share it. */
   private page: Promise<string> | undefined;
 
-  /** `engines` has the engine of each shard. */
+  /** `engines` provides read access to the state of each shard. */
   constructor(private readonly engines: readonly Reads[]) {
     const help = "Time from the creation of a task until it finished, in seconds.";
     register(this.registry, "codeq_task_processing_latency_seconds", help, () =>
@@ -149,8 +155,8 @@ export class CodeqMetrics {
   }
 
   /**
-   * Adds the subscriptions that name their commands to the gauge. Returns how many subscriptions each tenant has to all
-   * commands.
+   * Adds each subscription that lists specific task types to the `codeq_subscriptions_active` gauge. Returns, for each
+   * tenant, the number of remaining subscriptions, which cover all task types.
    */
   private readSubscriptions(engine: Reads): Map<string, number> {
     const ofAll = new Map<string, number>();

@@ -73,7 +73,8 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       const beforeMs = before === undefined ? deps.nowMs() : Date.parse(before);
       const most = Math.min(limit <= 0 ? cleanupDefault : limit, cleanupMax);
       const states = includeActive ? allStates : endedStates;
-      // `before` is compared with the end of a task's retention, which is its last change plus the retention time.
+      // In codeQ, `before` refers to the time at which a task's retention period ends. Subtracting the retention period
+      // turns it into a cutoff for the task's last change.
       const changedBeforeMs = beforeMs - deletionSettings(deps).retention;
       const deleted = await jobs.deleteBefore(context, { states, beforeMs: changedBeforeMs, most });
       return { deleted, before: wholeSeconds(beforeMs), limit };
@@ -84,7 +85,8 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       const found = await jobs.deadLetters(context, command, limit);
       const tasks = [];
       let chars = 0;
-      // The jobs are read one at a time, because the search's size limit does not count their checkpoints and errors.
+      // The jobs are loaded one at a time until the response is full, because their checkpoints and errors can be large
+      // and the search's size limit does not count those fields.
       for (const { id } of found) {
         const job = await findWholeJob(deps, call, id);
         if (job === undefined) continue;
@@ -147,7 +149,10 @@ function cleanupOptions(json: string): CleanupOptions {
   };
 }
 
-/** A list of dead letters ends with the task that reaches this size. */
+/**
+ * The size limit, in characters, for a response that lists dead letters. The task that reaches the limit is the last
+ * one included.
+ */
 const pageCharsMax = 4 * 1024 * 1024;
 
 /** Finds the caller's jobs in the search index, and changes them with one command each. */
@@ -158,7 +163,10 @@ class TenantJobs {
     this.search = deps.search.searchJobs;
   }
 
-  /** The log index that a search must wait for. Without it, a search could miss jobs that have just finished. */
+  /**
+   * The latest applied Raft log index. Searches wait until the search index has caught up to it, so that they do not
+   * miss jobs that have just finished.
+   */
   private get now(): bigint {
     return BigInt(this.deps.replica.engine.appliedIndex);
   }
@@ -206,7 +214,7 @@ class TenantJobs {
   async each(call: Call, jobs: readonly JobSummary[], verb: Verb.RETRY | Verb.DELETE): Promise<number> {
     const done = jobs.map(async ({ id }) => {
       try {
-        // An overlapping replay may have run the task since it was listed.
+        // `ifState` skips a task that a concurrent request has already retried since the task was listed as dead.
         const request =
           verb === Verb.RETRY
             ? encode(RetryJobRequestSchema, { jobId: id, ifState: ["dead"] })

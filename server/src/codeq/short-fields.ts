@@ -5,14 +5,14 @@ import type { Interceptor } from "@connectrpc/connect";
 import { limits } from "@corvo/protocol";
 import { transportLimits } from "@corvo/transport";
 
-/** The default limit, which no valid name, ID, time or keyword in a codeQ request exceeds. */
+/** The default maximum length of a string field in a codeQ request. No valid name, ID, time or keyword is longer. */
 export const shortCharsMax = 256;
 
 const any = Number.POSITIVE_INFINITY;
 
 /**
- * The limits of the fields that may be longer, by field name. Code that reads an unlimited field must bound its own
- * work.
+ * The maximum lengths of the string fields that may exceed `shortCharsMax`, by field name. `any` means that there is no
+ * limit here, so the code that reads the field must cope with very long values itself.
  */
 const longer: Readonly<Record<string, number>> = {
   token: transportLimits.headerBytesMax,
@@ -52,11 +52,12 @@ interface Rule {
 const rulesByType = new Map<DescMessage, readonly Rule[]>();
 
 /**
- * Replaces each overlong string in a request with question marks, one more than its field allows. Returns the total
- * number of items in the request's lists.
+ * Replaces each overlong string in a request with a string of question marks that is one character over the field's
+ * limit. Returns the total number of items in the request's lists.
  *
- * The handler then rejects only that item of a batch, with codeQ's own message, and never works on megabytes of text.
- * Truncating would not do, because a prefix could be valid and would keep the whole string in memory.
+ * The handler still sees an invalid value, so it rejects only that item of a batch, with codeQ's own message, but it
+ * never has to process megabytes of text. Truncating the string would not work, because the prefix could be a valid
+ * value, and V8 would keep the whole original string in memory.
  */
 export function limitTexts(type: DescMessage, request: object): number {
   return apply(rulesOf(type), request as Fields);

@@ -1,5 +1,5 @@
-// Presents a Corvo job as a codeQ task: its command, status, attempts and result. What a job has no field for is kept
-// in its tags.
+// Converts a Corvo job to a codeQ task, with its command (the task type), status, attempts and result. Task properties
+// that have no matching job field are stored in the job's tags.
 
 import { type JobBrief, type JobRecord, JobState } from "@corvo/engine";
 import { leaseExpiredError } from "@corvo/protocol";
@@ -9,8 +9,8 @@ import { isoTime, wholeSeconds } from "../util/times.js";
 import { taskIdOf } from "./ids.js";
 
 /**
- * This tag holds the command as the producer spelled it, if that differs from the queue's name. A task with a webhook
- * always has it, which selects codeQ's format for the callback.
+ * The job tag that stores a task's command (its type) in the producer's original spelling, if that differs from the
+ * lower-case queue name. A task with a webhook always has this tag, because it makes the webhook use codeQ's format.
  */
 export const commandTag = "codeq.command";
 export const traceStateTag = "codeq.trace_state";
@@ -19,12 +19,15 @@ export const maxAttemptsTag = "codeq.max_attempts";
 
 const decoder = new TextDecoder();
 
-/** Only printable ASCII can be sent in a header (https://www.w3.org/TR/trace-context/#tracestate-header-field-values). */
+/**
+ * Reports whether a value can be sent as a `tracestate` header, which allows only printable ASCII
+ * (https://www.w3.org/TR/trace-context/#tracestate-header-field-values).
+ */
 export function isTraceState(value: unknown): value is string {
   return typeof value === "string" && /^[\t -~]+$/.test(value);
 }
 
-/** Returns the queue for a command. Commands are case-insensitive. */
+/** Returns the queue name for a codeQ command (a task type). Commands are case-insensitive. */
 export function queueOf(command: string): string {
   return command.toLowerCase();
 }
@@ -39,8 +42,8 @@ export function tagsOf({ tags }: Pick<JobRecord, "tags">): Tags {
 }
 
 /**
- * Returns a job's command as its producer spelled it. Any caller can set the tag, so it counts only if it matches the
- * queue.
+ * Returns a job's codeQ command (its task type) as the producer spelled it. Any caller can set `commandTag`, so the tag
+ * is used only if it matches the queue name, ignoring case. Otherwise the queue name is returned.
  */
 export function commandOf(record: Pick<JobRecord, "tags" | "queue">, tags = tagsOf(record)): string {
   const command = tags[commandTag];
@@ -58,7 +61,7 @@ export function attemptsOf(
   const maxAttempts = Number(tags[maxAttemptsTag]);
   if (!(Number.isInteger(maxAttempts) && Math.ceil(maxAttempts / 2) === maxRetries))
     return { attempts: attempt, maxAttempts: maxRetries };
-  // Replaying a dead letter resets its attempts but keeps its failures, so not all failures count.
+  // Retrying a dead job resets `attempt` but not `failuresTotal`, so at most one failure per attempt is counted.
   return { attempts: attempt + Math.min(attempt, failuresTotal), maxAttempts };
 }
 

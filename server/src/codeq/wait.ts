@@ -10,8 +10,8 @@ import type { CodeqDeps } from "./deps.js";
 const seqMax = 2 ** 40;
 
 /**
- * Wakes the callers that wait for a job to finish. An event wakes only the callers of its own job, so many can wait
- * cheaply.
+ * Wakes the callers that are waiting for a job to finish. Each job event wakes only the callers waiting for that job,
+ * so a large number of waiting callers is cheap.
  */
 export class JobEnds {
   /** The functions that check whether a job has finished, by the job's sequence number. */

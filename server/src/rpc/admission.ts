@@ -1,4 +1,5 @@
-// Decides whether a caller may add jobs or data as a part of another request, such as a frame or a write of steps.
+// Decides whether a caller may add jobs or job data as part of another request, such as a message on a worker's stream
+// or a request that saves a job's step results.
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Reason, type Refusal, refuse } from "@corvo/protocol";
 import { accessOf, type Call, type RpcError, restExtensions } from "@corvo/transport";
@@ -17,17 +18,26 @@ export function enqueueDenial({ guard }: RpcDeps, call: Call): Refusal | undefin
     : undefined;
 }
 
-/** Counts new jobs towards the caller's rate limit. Returns an error if that limit, the memory or the disk has no room. */
+/**
+ * Counts new jobs against the caller's rate limit. Returns an error if that limit is exceeded, or if the server is too
+ * low on memory or disk space to accept new jobs.
+ */
 export function enqueueRefusal({ guard, replica }: RpcDeps, call: Call, jobs: number): Refusal | undefined {
   const who = principalOf(call);
   const limited = who && guard.limits.spend(who, enqueueAccess, jobs, (name) => call.header(name), call.peer);
   return (limited && asRefusal(limited)) ?? replica.rejectsNewWork(namespaceOfJobs(call));
 }
 
-/** Steps and signals up to this size are accepted on a full disk, like acknowledgements, so that jobs can finish. */
+/**
+ * Step results and signals of up to this many bytes are accepted even when the disk is full, so that running jobs can
+ * still finish.
+ */
 const smallBytesMax = 4096;
 
-/** Returns an error if the disk, or the caller's share of it, has no room for this much data of an existing job. */
+/**
+ * Checks whether `bytes` of data may be added to an existing job. Returns an error if the disk is full or the caller's
+ * namespace has used up its share of the disk. Small writes are always allowed.
+ */
 export function diskRefusal({ replica }: RpcDeps, call: Call, bytes: number): Refusal | undefined {
   const refusal = bytes > smallBytesMax ? replica.rejectsNewWork(namespaceOfJobs(call)) : undefined;
   return refusal?.reason === "DISK_FULL" ? refusal : undefined;

@@ -1,4 +1,4 @@
-// Submits commands to the log on behalf of a call. It also tracks whether a call has changed anything, because the
+// Submits commands to the Raft log on behalf of a call. It also tracks whether a call has changed anything, because the
 // audit log must record a change even if the call fails afterwards.
 
 import { create, type DescMessage, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
@@ -28,7 +28,9 @@ export function watchChanges(call: Call): () => boolean {
   return () => count.commands > 0;
 }
 
-/** Records a change that was made without `submitFor`. */
+/**
+ * Marks a call as having changed something, for the audit log. Use it for changes that do not go through `submitFor`.
+ */
 export function noteChange(call: Call): void {
   const count = counts.get(call);
   if (count !== undefined) count.commands++;
@@ -53,11 +55,14 @@ export function submitFor({ replica, guard }: RpcDeps, call: Call, given: Comman
  * Throws if the caller's access has changed. A call that submits several commands must check this before each of them.
  */
 export function checkAccessUnchanged({ guard }: RpcDeps, call: Call): void {
-  // A stream that was opened with a codeQ token continues after the token has expired.
+  // Streams that were opened with a codeQ token are not checked, because they may continue after the token has expired.
   if (call.method.methodKind === "unary" || principalOf(call)?.isRevocable) guard.checkUnchanged(call);
 }
 
-/** Submits one of several commands of a call, if its caller still has the access that it began with. */
+/**
+ * Submits a command, but rejects if the caller's access has changed since its call began. Use it in calls that submit
+ * several commands.
+ */
 export function submitChecked(deps: RpcDeps, call: Call, command: Command): Promise<Uint8Array | Refusal> {
   return new Promise((resolve) => {
     checkAccessUnchanged(deps, call);

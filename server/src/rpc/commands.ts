@@ -1,5 +1,6 @@
-// Turns a request into a command: it validates the request, submits it to the log, and returns the engine's response.
-// `commandHandler` does this on bytes for hot methods, and `command` wraps it for methods that work on messages.
+// Turns a request into a Raft command: it validates the request, submits it to the log, and returns the engine's
+// response. `commandHandler` works on encoded bytes, for high-throughput methods. `command` wraps it for methods that
+// work on decoded messages.
 
 import {
   type DescMessage,
@@ -49,7 +50,10 @@ type CommandMethods<S extends DescService> = {
   [N in keyof S["method"] as S["method"][N]["input"] extends CommandInput ? N : never]: CommandMethod<S["method"][N]>;
 };
 
-/** Returns the plain implementations of a service's commands, for hand-written handlers that add something to them. */
+/**
+ * Returns the default implementation of each method in `service` that maps to a Raft command. Hand-written handlers
+ * call these implementations and add their own logic around them.
+ */
 export function commands<S extends DescService>(deps: RpcDeps, service: S): CommandMethods<S> {
   const methods = service.methods.filter((method) => findVerb(method) !== undefined) as DescMethodUnary[];
   return Object.fromEntries(methods.map((method) => [method.localName, command(deps, method)])) as CommandMethods<S>;
@@ -66,7 +70,10 @@ export function command<I extends DescMessage, O extends DescMessage>(
     fromBinary(method.output, await handle(callOf(context), toBinary(method.input, request)));
 }
 
-/** Builds the response from the engine's response. It must copy any bytes that it needs later. */
+/**
+ * Converts the engine's response to the response for the client. The function must copy any bytes that it needs after
+ * it returns.
+ */
 type Respond = (response: Uint8Array, call: Call, request: Uint8Array) => Uint8Array;
 
 /** Returns the handler for a command. Without `respond`, the engine's response is returned unchanged. */
@@ -74,12 +81,13 @@ export function commandHandler(deps: RpcDeps, rule: CommandRule, respond: Respon
   return {
     kind: "unary",
     handle(call, request) {
-      // A server that has no room rejects new jobs before it spends time on validating them.
+      // If memory or disk space is short, new jobs are rejected before any time is spent on validating them.
       if (rule.addsJobs) acceptNewJobs(deps, call, { verb: rule.verb, body: request });
       const json = checkedJson(call, request);
       return json instanceof Promise
         ? json.then((checked) => {
-            // A long request is validated over several turns, during which the caller may have lost access.
+            // A large request is validated over several event loop iterations, during which the caller may have lost
+            // access.
             checkAccessUnchanged(deps, call);
             return execute(deps, call, rule, respond, checked.request, checked);
           })
@@ -89,8 +97,9 @@ export function commandHandler(deps: RpcDeps, rule: CommandRule, respond: Respon
 }
 
 /**
- * Executes a command that the server has built while serving another method. `commandHandler` cannot be used for this,
- * because it reads a long request as the input of the call's own method. Throws if the caller's access has changed.
+ * Executes a command that the server itself has built while handling a call to a different method. `commandHandler`
+ * cannot be used for this, because it would parse a large command with the request schema of the call's method. Throws
+ * if the caller's access has changed.
  */
 export function executeOwn(deps: RpcDeps, call: Call, verb: ClientVerb, request: Uint8Array): Promise<Uint8Array> {
   checkAccessUnchanged(deps, call);
@@ -110,7 +119,7 @@ function execute(
   return submitValid(deps, call, rule, { command, valid }, (bytes) => respond(bytes, call, request));
 }
 
-/** Submits a command that has passed all checks, or only tries it if its request has `validate_only`. */
+/** Submits a command that has passed all checks. If the request sets `validate_only`, it does a dry run instead. */
 export function submitValid(
   deps: RpcDeps,
   call: Call,
@@ -154,7 +163,8 @@ function refusalOf(rule: CommandRule, refusal: Refusal): RpcError {
 }
 
 /**
- * Guesses the field for an error that names none. The first field of a request identifies the object that it acts on.
+ * Guesses which request field caused an error that does not name a field. By convention, field number 1 of a request
+ * identifies the object that the request acts on, so it is blamed for `NOT_FOUND` and `WRONG_STATE`.
  */
 function fieldOf({ schema }: CommandRule, reason: string): string | undefined {
   if (reason === "STALE_FENCE") return "fence";
@@ -164,7 +174,8 @@ function fieldOf({ schema }: CommandRule, reason: string): string | undefined {
 }
 
 /**
- * Converts a request to a command, and throws if it is invalid. `checkedJson` lists the JSON that is already checked.
+ * Converts a request to a command, and throws if the request is invalid. `checkedJson` says which JSON fields have
+ * already been checked, so that they are not checked twice.
  */
 export function validated(
   deps: RpcDeps,
@@ -175,7 +186,8 @@ export function validated(
 ): { command: Command; valid: ValidRequest } {
   const valid = validate(deps, call, rule, request, checkedJson);
   if (isRefusal(valid)) {
-    // An earlier copy of the request may have passed under other flags, so this error must not say that nothing was added.
+    // This may be a retry of a request that succeeded before the server's limits were changed. In that case the client
+    // gets a different error, because a validation error would wrongly imply that no job was added.
     const dependsOnFlags = valid.reason === "PAYLOAD_TOO_LARGE" || valid.field?.endsWith("callback_url");
     const wasExecuted = dependsOnFlags && deps.replica.engine.remembers(rule.verb, callerOf(call).namespace, request);
     throw toRpcError(wasExecuted ? requestIdReused() : valid);
@@ -183,7 +195,8 @@ export function validated(
   if (valid.warning !== undefined) call.addHeader("corvo-warning", valid.warning);
   if (tracing.jobs !== undefined && rule.verb === Verb.ACK_BATCH)
     traceAcks(tracing.jobs, call, readsOf(deps, call), valid.body);
-  // The trace context is added after hashing, because it changes when a request is retried.
+  // The trace context is added after the request has been hashed for deduplication, because a retry has a different
+  // trace context but must have the same hash.
   const body = rule.addsJobs ? withTrace(call, rule.verb, valid.body) : valid.body;
   return { command: toCommand(deps, call, rule.verb, body, valid), valid };
 }
@@ -205,8 +218,9 @@ const limitVerbs = new Set<Verb | undefined>(LimitService.methods.map((method) =
 const configureQueues = accessOf(QueueService.method.setConcurrency, restExtensions);
 
 /**
- * Returns a flag for the engine if the caller may not configure queues. The engine makes that check, because a limit
- * can gain patterns while a command is on its way to the log.
+ * Returns the `cannotConfigureQueues` command flag if the command belongs to `LimitService` and the caller may not
+ * configure queues, and otherwise 0. The engine decides whether that permission is needed when it applies the command,
+ * because queue patterns can be added to a named limit while the command is still in flight.
  */
 function permissionFlags(call: Call, verb: Verb): number {
   const isDenied = limitVerbs.has(verb) && principalOf(call)?.identity.may(configureQueues) === false;

@@ -1,21 +1,24 @@
-// Derives from a call on whose behalf the engine should act: the caller's name, namespace and queue scope.
+// Extracts the caller's name, namespace and queue scope from a call, so that the engine can act on the caller's behalf.
 import type { Reads } from "@corvo/engine";
 import { commandFlags } from "@corvo/protocol";
 import type { Command, Replica } from "@corvo/replica";
 import type { Call } from "@corvo/transport";
 import { defaultNamespace, type Principal, principalOf } from "../auth/principal.js";
 
-/** Returns the caller's name for the log. It is empty if authentication is off. */
+/** Returns the caller's name as it is recorded in Raft commands. It is empty if authentication is off. */
 export function principalName(call: Call): string {
   return principalOf(call)?.name ?? "";
 }
 
-/** Returns the caller's namespace for the log. It is empty for `default`. */
+/** Returns the caller's namespace as it is recorded in Raft commands. It is empty for `default`. */
 export function namespaceName(call: Call): string {
   return callerOf(call).namespace;
 }
 
-/** Returns read access to the engine that shows only the caller's objects, under the names that the caller uses. */
+/**
+ * Returns a read-only view of the engine's state that contains only what the caller may see. Queue names in the view
+ * have no namespace prefix, unless the caller can see all namespaces.
+ */
 export function readsOf({ replica }: { replica: Replica }, call: Call): Reads {
   return replica.engine.reads(callerOf(call));
 }
@@ -25,7 +28,7 @@ export function namespaceOfJobs(call: Call): string | undefined {
   return (callerOf(call).flags & commandFlags.allNamespaces) === 0 ? namespaceName(call) : undefined;
 }
 
-/** Returns the name under which the caller gets its fair share of the log's capacity. */
+/** Returns the name that identifies the caller when Raft log capacity is shared fairly among clients. */
 export function clientOfCall(call: Call): string {
   return principalOf(call)?.client ?? call.peer;
 }

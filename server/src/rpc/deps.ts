@@ -1,5 +1,5 @@
-// Declares what the code in this folder needs to serve a call in one shard. `app/wiring.ts` builds it for each shard, and
-// the folders that implement methods extend it with the few things that they need in addition.
+// Declares the dependencies needed to serve a call in one shard. `app/wiring.ts` builds them for each shard. Modules
+// that implement RPC methods extend this interface with any further dependencies that they need.
 
 import type { Clock, ValidationOptions } from "@corvo/protocol";
 import type { Replica } from "@corvo/replica";
@@ -15,9 +15,12 @@ import type { ReadTurns } from "./read-turns.js";
 export interface RpcDeps {
   readonly options: ServerOptions;
   readonly log: Log;
-  /** The source of all timers and durations. For the time that jobs see, use `nowMs`. */
+  /** The clock for all timers and for measuring durations. For timestamps on jobs, use `nowMs` instead. */
   readonly clock: Clock;
-  /** Returns the Unix time in milliseconds as jobs, keys and budgets see it. It differs from `clock` with a virtual clock. */
+  /**
+   * Returns the current time in Unix milliseconds, as used for jobs, API keys and budgets. It differs from `clock` when
+   * the server runs with a virtual clock.
+   */
   nowMs(): number;
   readonly replica: Replica;
   readonly archive: ArchiveStore;

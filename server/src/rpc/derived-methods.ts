@@ -10,7 +10,10 @@ import { command } from "./commands.js";
 import { readsOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 
-/** Returns the implementation of a plain command or query. Throws for any other method, so that the server does not start. */
+/**
+ * Returns a generic implementation for an RPC that maps directly to a Raft command or an engine query. Throws for any
+ * other RPC, so that a missing handler stops the server from starting.
+ */
 export function deriveMethod(deps: RpcDeps, method: DescMethod): (request: Message, context: HandlerContext) => object {
   if (findVerb(method) !== undefined) return command(deps, method as DescMethodUnary);
   if (!isQuery(method))

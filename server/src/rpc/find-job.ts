@@ -13,7 +13,10 @@ export function findJob(deps: RpcDeps, call: Call, text: string): Promise<JobRec
   return findJobOf(deps, () => callerOf(call), text);
 }
 
-/** Returns the ID of the caller's job with this key, or an empty string if there is none. An ID is returned unchanged. */
+/**
+ * Resolves a job ID or a user-defined job key to a job ID. An ID is returned unchanged. For a key, it returns the ID of
+ * the caller's job with that key, or an empty string if there is none.
+ */
 export async function resolveJobId(deps: RpcDeps, call: Call, idOrKey: string): Promise<string> {
   if (!isJobKey(idOrKey)) return idOrKey;
   const id = deps.replica.engine.reads(callerOf(call)).jobIdOfKey(idOrKey);
@@ -22,8 +25,8 @@ export async function resolveJobId(deps: RpcDeps, call: Call, idOrKey: string): 
 }
 
 /**
- * Returns the error for a job key in a request that continues an earlier one. `what` is the subject of the message's
- * sentence.
+ * Returns the error for a follow-up request that names its job by key instead of by ID. The key may belong to a
+ * different job than it did in the first request. `what` describes the request, and begins the error message.
  */
 export function needsJobId(what: string): RpcError {
   const message = `${what} needs the job's ID, because a key can pass to another job between two requests. Get the job by its key first.`;
@@ -40,8 +43,9 @@ export function findWholeJob(deps: RpcDeps, call: Call, text: string): Promise<J
 }
 
 /**
- * Runs a query, and loads the values of its result in the thread pool, so that using them does not block the main thread.
- * If the state has changed meanwhile, some of them may have been erased, so the query then runs again.
+ * Runs a query, and preloads the large values that its result refers to, such as payloads, from disk in the thread
+ * pool. Reading them afterwards then does not block the main thread. If the state changed during the preload, the query
+ * runs again, because some of the values may have been erased.
  */
 export async function withWarmValues<T>(
   { archive, replica }: { archive: Pick<ArchiveStore, "warm">; replica: Pick<RpcDeps["replica"], "engine"> },
@@ -119,7 +123,10 @@ export function isDataLost(cause: unknown): boolean {
 
 const warnedJobsMax = 10;
 
-/** Repeats a response's damaged jobs in the warning header, for the CLI and for clients that do not know the field. */
+/**
+ * Adds a `corvo-warning` header that lists the response's `damagedJobIds`, so that the CLI and clients that do not read
+ * that field still learn that jobs were skipped.
+ */
 export function warnOfDamage<Response extends { damagedJobIds?: string[] }>(call: Call, response: Response): Response {
   const { damagedJobIds: ids = [] } = response;
   const named = ids.slice(0, warnedJobsMax).join(", ") + (ids.length > warnedJobsMax ? " and others" : "");

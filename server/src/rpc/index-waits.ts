@@ -9,7 +9,7 @@ import type { RpcDeps } from "./deps.js";
 /** The calls that wait for a log index. They are grouped by index, so applying an entry wakes only its own waiters. */
 export class IndexWaits {
   private readonly waiting = new Map<number, Set<() => void>>();
-  /** No caller waits for this index or an earlier one. */
+  /** The highest Raft log index whose waiting callers have already been woken. */
   private seen = 0;
 
   constructor(
@@ -43,14 +43,17 @@ export class IndexWaits {
   }
 }
 
-/** How long a read waits for an index that this node has not applied. */
+/** How long a read waits for this node to apply the Raft log index that the client asked for, in milliseconds. */
 export const waitMsMax = 5_000;
 
 export function setLogIndex(call: Call, index: number): void {
   call.addHeader(logIndexHeader, String(index));
 }
 
-/** A node that is more than this many entries behind cannot catch up within the timeout. */
+/**
+ * If this node is more than this many log entries behind the requested index, a read fails at once, because the node
+ * could not catch up before the timeout.
+ */
 const behindMax = 100_000;
 
 /** Waits until this node has applied an index, and throws if that takes too long. Anonymous callers never wait. */

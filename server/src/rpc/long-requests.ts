@@ -16,9 +16,10 @@ export async function whileWanted<T extends object>(call: Call, steps: Iterator<
 }
 
 /**
- * Returns the JSON checks that validation can skip, or undefined if there are none. REST has already checked the JSON
- * that it parsed. The JSON of a long request is checked here in steps, and the result then contains the request to
- * validate. Rejects if the caller disconnects.
+ * Checks the JSON fields of a request ahead of validation, so that validation can skip them. JSON in a REST request was
+ * already checked when the request was parsed. JSON in a large request is checked here in small steps, and the caller
+ * must then validate the `request` in the result. For any other request, this returns undefined. Rejects if the client
+ * disconnects.
  */
 export function checkedJson(call: Call, request: Uint8Array): CheckedJson | undefined | Promise<CheckedJson> {
   const { input } = call.method;

@@ -3,18 +3,21 @@
 import { type ClientNames, OpenLimit } from "@corvo/transport";
 import type { ServerOptions } from "../config/options.js";
 
-/** One key can use a third of the event streams and of the waiting fetches. */
+/** The server-wide limits on open event streams and on waiting fetches. One API key can use a third of each limit. */
 const eventStreamsMax = 12_000;
 const waitingFetchesMax = 60_000;
 /** The maximum number of running and waiting searches. A single client can use half of them. */
 const searchesMax = 256;
-/** Synchronous bulk operations are limited because each holds up to a megabyte of finished jobs, and copies of them. */
+/**
+ * The maximum number of concurrent synchronous bulk operations. Each holds up to a megabyte of finished jobs in memory,
+ * plus copies of them.
+ */
 const bulkActionsMax = 128;
 /** The maximum number of reads that wait for the engine or the search index to reach a log index. */
 const waitingReadsMax = 6000;
-/** Exports are limited because each one remembers all jobs that it has seen. */
+/** The maximum number of concurrent exports. Each export keeps track in memory of all the jobs that it has seen. */
 const exportsMax = 8;
-/** Imports are limited because each one takes a share of every turn of the event loop. */
+/** The maximum number of concurrent imports. Each import takes up part of every event loop iteration. */
 const importsMax = 8;
 
 export interface OpenLimits {
@@ -29,14 +32,17 @@ export interface OpenLimits {
   readonly imports: OpenLimit;
 }
 
-/** Returns the tenant that a caller belongs to, which is the first of the names under which the limits count it. */
+/**
+ * Returns the name that identifies a caller's tenant in limits. `names` comes from `limitNames`, which lists the
+ * namespace first, or the network for a caller without a credential.
+ */
 export function tenantOf(names: readonly string[]): string {
   return names[0] ?? "behind a proxy";
 }
 
 export function openLimits({ streamsOpenMax }: ServerOptions, namesOf: ClientNames): OpenLimits {
-  // The flag is the limit for one namespace. A single client gets half of a shared limit, so the flag's value is
-  // doubled.
+  // `--stream-max-open` is the limit for one namespace. An `OpenLimit` lets one namespace use only half of its total,
+  // so the total is set to twice the flag's value.
   const tenants: ClientNames = (principal, peer) => [tenantOf(namesOf(principal, peer))];
   return {
     lifecycleStreams:

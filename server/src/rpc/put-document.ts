@@ -36,7 +36,8 @@ export async function putDocument(deps: RpcDeps, call: Call, document: DocumentT
   });
   const body = toBinary(PutDocumentCommandSchema, put);
   const command = { ...callerOf(call), verb: Verb.PUT_DOCUMENT, requestHash: undefined, body };
-  // The flags are cleared because a command with access to all namespaces would act in `default`.
+  // The flags are cleared because the `allNamespaces` flag would make the command act in `default` instead of in
+  // `document.namespace`.
   if (document.namespace !== undefined) Object.assign(command, { flags: 0, namespace: document.namespace });
   if (document.validateOnly) return void (await dryRun(deps, call, command));
   const response = await submitChecked(deps, call, command);

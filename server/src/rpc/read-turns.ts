@@ -4,16 +4,22 @@ import { type Clock, FairQueue } from "@corvo/protocol";
 import { type Call, type ClientNames, type RpcError, rejected } from "@corvo/transport";
 import { tenantOf } from "./open-limits.js";
 
-/** After reads have run for this long, other work gets its turn. A single read can take longer. */
+/**
+ * After reads have run back to back for this many milliseconds, the scheduler yields to the event loop. A single read
+ * is not interrupted, so it can take longer.
+ */
 const turnMs = 5;
-/** After a long read has run for this long, it waits for its next turn. */
+/** After a multi-step read has run for this many milliseconds, it pauses so that other clients' reads can run. */
 const stepMs = 2;
 
 type Waiter = Pick<Call, "principal" | "peer" | "aborted" | "onAbort">;
 
 const canceled = (): RpcError => rejected("CANCELED", "The client cancelled the request before it finished.");
 
-/** Waits for a turn in a queue. If the caller disconnects, it leaves the queue, which also frees its request. */
+/**
+ * Waits in `queue` until it is the client's turn. If the client disconnects first, its entry is removed and the promise
+ * rejects, so that the request's memory can be freed.
+ */
 function turnIn(queue: FairQueue<() => void>, client: string, call: Waiter): Promise<void> {
   return new Promise((resolve, reject) => {
     let waits = true;
@@ -28,11 +34,14 @@ function turnIn(queue: FairQueue<() => void>, client: string, call: Waiter): Pro
   });
 }
 
-/** Hands out turns to read, going round the tenants that are waiting. */
+/** Schedules reads one at a time, round-robin among the tenants that are waiting. */
 export class ReadTurns {
   readonly #waiting = new FairQueue<() => void>();
   #running = false;
-  /** For each client that has a long read running, the other long reads that are waiting for it. */
+  /**
+   * For each tenant with a read in progress in `long`, the queue of that tenant's further long reads, which wait for
+   * the running read to finish.
+   */
   readonly #longReads = new Map<string, FairQueue<() => void>>();
 
   constructor(
@@ -50,8 +59,8 @@ export class ReadTurns {
   }
 
   /**
-   * Works like `next`, but rejects when the caller disconnects. Use it only once per call, because it registers a
-   * callback.
+   * Works like `next`, but rejects if the caller disconnects while waiting. Use it only once per call, because each use
+   * adds an abort handler that stays registered until the call ends.
    */
   first(call: Waiter): Promise<void> {
     if (!this.#running) return this.next(call);
@@ -84,7 +93,8 @@ export class ReadTurns {
     let sinceMs = this.clock.monotonicMs();
     for (let begin = this.#waiting.take(); begin !== undefined; begin = this.#waiting.take()) {
       begin();
-      // This continues when the read has finished or is waiting for something else.
+      // `nextTick` resumes this loop once the read has either finished or started to wait for something else, such as
+      // I/O.
       await new Promise<void>((resolve) => process.nextTick(resolve));
       if (this.clock.monotonicMs() - sinceMs < this.budgetMs) continue;
       await new Promise<void>((resolve) => setImmediate(resolve));
@@ -94,7 +104,7 @@ export class ReadTurns {
   }
 }
 
-/** A read that takes several turns. Await `end` after each small step. */
+/** Tracks a slow read that pauses regularly to let other reads run. Call and await `end` after each small step. */
 export class LongRead {
   private beforeMs = 0;
   private sinceMs: number;
@@ -111,7 +121,10 @@ export class LongRead {
     return this.beforeMs + this.turns.clock.monotonicMs() - this.sinceMs;
   }
 
-  /** Returns a promise for the next turn if the current turn is over, and otherwise undefined. */
+  /**
+   * If the read has run for `stepMs` since its last pause, returns a promise that resolves when it may continue.
+   * Otherwise returns undefined.
+   */
   end(): Promise<void> | undefined {
     if (this.turns.clock.monotonicMs() - this.sinceMs < stepMs) return undefined;
     this.beforeMs = this.ranMs;

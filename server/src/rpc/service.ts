@@ -129,7 +129,7 @@ export async function* untilAborted<T>(
       yield next.value;
     }
   } finally {
-    // A generator can only return once it has stopped waiting, so the result is not awaited.
+    // `return` is not awaited, because it does not resolve while the generator is still blocked in an `await`.
     iterator.return?.().catch(() => {});
   }
 }
@@ -148,11 +148,11 @@ function clientStream(clock: Clock, { method, impl }: Implementation<"client_str
             .catch(() => {}),
       );
       const response = impl(readable, context);
-      // The error is reported with the next message, or when the stream ends.
+      // This prevents an unhandled rejection. The error is reported when the next message arrives or the stream ends.
       response.catch(() => {});
       return {
-        // A write fails if the service has stopped reading; its own error contains the reason. The bytes are copied,
-        // because the service may read them later.
+        // A write fails if the handler has stopped reading, in which case `response` rejects with the actual reason.
+        // The bytes are copied, because the handler may read them after the transport has reused its buffer.
         message: async (request) =>
           void (await requests.write(decode(method.input, request.slice())).catch(() => response)),
         async end() {

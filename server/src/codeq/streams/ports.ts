@@ -15,8 +15,9 @@ export function streamPortPaths(probePaths: ReadonlySet<string>): Set<string> {
 }
 
 /**
- * Opens the stream ports, which share the connection limit of `main`. Returns them by their name in the log. A default port
- * that another process uses is skipped, but one that the settings name is an error.
+ * Opens the ports for codeQ's gRPC streams, which share the connection limit of `main`. Returns a map from the name
+ * used in log messages to the port. If another process is using a port, a default port is skipped, but an explicitly
+ * configured port causes an error.
  */
 export async function openStreamPorts(deps: CodeqDeps, main: Port): Promise<Map<string, Port>> {
   const { workerStream, producerStream } = deps.options.codeq;

@@ -17,12 +17,13 @@ const busyMax = 256;
 /** The maximum total size of the events that one stream processes at the same time. */
 const busyBytesMax = 4 * 1024 * 1024;
 /**
- * The maximum number of a stream's events that wait for tasks. They are counted separately, so that they cannot keep
- * results from being read.
+ * The maximum number of requests for tasks that may be waiting on one stream. They do not count towards `busyMax`,
+ * because waiting requests could otherwise stop the server from reading the worker's results.
  */
 const waitingMax = 10_000;
 /**
- * The maximum size of an event that waits for tasks, and therefore stays in memory. It has room for 100 queue names.
+ * The maximum size, in bytes, of a stream message that asks for tasks. Such a message stays in memory while it waits.
+ * The limit is large enough for 100 queue names.
  */
 const waitingBytesMax = 32 * 1024;
 
@@ -45,7 +46,10 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   private readonly busyParts: CallParts;
   private readonly waitingParts: CallParts;
   private readonly cancelHelloTimer: () => void;
-  /** The stream that serves the caller in another shard, if there is one. */
+  /**
+   * If another shard owns the caller's namespace or another node leads that shard, this is the stream that took over
+   * after authentication. All messages are passed on to it.
+   */
   private successor: BidiStream | undefined;
   private leave = (): void => {};
 
@@ -90,7 +94,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
       );
     const { codeqMemory } = this.deps;
     const who = { principal: this.caller, peer: this.stream.peer };
-    // The commands that a `Ready` event lists are counted with its fetch instead.
+    // The task types listed in a `Ready` event are not counted here, because the resulting fetch reserves memory for
+    // them.
     const needed = memoryOfEvent(bytes.length, set === this.busy ? items : 0);
     const memory = set === this.busy ? codeqMemory.forEvent(who, needed) : codeqMemory.forClaim(who, needed);
     const size = set === this.busy ? bytes.length : 0;
@@ -103,8 +108,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
         memory?.set(0);
       });
     set.add(work);
-    // Returning a promise stops the transport from reading, and it counts the event's memory until the promise
-    // resolves.
+    // Returning a promise applies backpressure: until it resolves, the transport stops reading from this stream and
+    // counts the message against its own memory limit.
     if (memory === undefined || (size > 0 && this.busyBytes > busyBytesMax)) return work;
     if (this.busy.size >= busyMax) return Promise.race(this.busy);
   }
@@ -121,7 +126,7 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   }
 
   private async begin(event: MessageShape<Event>, bytes: Uint8Array): Promise<void> {
-    // The key may have been created so recently that this node has not applied it yet.
+    // The caller's API key may be so new that this node has not applied its creation yet, so the node catches up first.
     await this.deps.namespaces.catchUp(() => !this.stream.aborted);
     const [caller, response] = await this.hello(event);
     this.cancelHelloTimer();
@@ -129,10 +134,10 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     this.successor = await this.move(caller);
     if (this.successor !== undefined) return this.successor.message(bytes);
     this.caller = caller;
-    // A request for tasks can wait for months without checking the key again, so the stream is watched for a
-    // revocation.
+    // A request for tasks can wait for months without checking the API key again, so `guard.watch` ends the stream if
+    // the key is revoked.
     if (caller.isOfCorvo) this.leave = this.deps.guard.watch(caller, this.access, (why) => this.out.end(why));
-    // If the client disconnected during authentication, this runs at once.
+    // If the client disconnected during authentication, `onAbort` calls `leave` at once.
     this.stream.onAbort(this.leave);
     await this.send(response);
   }
@@ -154,7 +159,10 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   }
 }
 
-/** Returns an error's message for an acknowledgement. An error that concerns the whole stream is thrown instead. */
+/**
+ * Returns the error message to put in the acknowledgement for one task. If the error should end the whole stream, such
+ * as an internal error, it is rethrown instead.
+ */
 export function refusalText(cause: unknown): string {
   if (!(cause instanceof RpcError) || cause.reason === "INTERNAL" || cause.code === "unavailable") throw cause;
   return cause.message;

@@ -1,6 +1,7 @@
-// The token of a codeQ stream is in its first message, so its shard is not known when the stream opens. It starts in
-// shard 0 on the node that the client has reached. After the first message it moves to its tenant's shard. If another
-// node leads that shard, this node relays the messages in both directions.
+// Routes codeQ streams to the right shard. A client sends its token in the first message, so the tenant is not known
+// when the stream opens. Every stream therefore starts in shard 0 on the node that the client connected to, and moves
+// to its tenant's shard after the first message. If another node leads that shard, this node relays the messages in
+// both directions.
 
 import type { ClientHttp2Stream, IncomingHttpHeaders } from "node:http2";
 import { Readable } from "node:stream";
@@ -29,7 +30,10 @@ const leaderWaitMs = 10_000;
 /** This header marks a stream that a node has relayed, so that it is not relayed again. */
 const relayedHeader = "corvo-relayed";
 
-/** Returns the stream that takes over for a caller, or undefined if the current stream can serve it. */
+/**
+ * Hands a stream over to the shard and node that serve the authenticated caller. Returns the stream that takes over, or
+ * undefined if the current stream is already in the right place.
+ */
 export type Move = (caller: CodeqCaller) => Promise<BidiStream | undefined>;
 
 /** Opens a session in one particular shard. */
@@ -70,7 +74,7 @@ export class TenantStreams implements BidiHandler {
   }
 }
 
-/** Opens the same stream at another node over gRPC, and connects both. */
+/** Proxies a client's stream to the node at `address` over gRPC, forwarding messages in both directions. */
 function relay({ http }: Cluster, address: string, call: Call, out: MessageSink): BidiStream {
   // The messages are already decoded, so the headers that describe their encoding no longer apply.
   const kept = [...call.headers()].filter(([name]) => !/^(content|grpc|connect|accept)-|^te$/.test(name));

@@ -32,20 +32,23 @@ import type { Move, OpenSession } from "./tenant-streams.js";
 type ServerEventInit = MessageInitShape<typeof ServerEventSchema>;
 
 /**
- * A `Ready` event waits for as long as its stream lasts. It starts a new claim after `waitMs`, and `retryMs` after a
- * transient error.
+ * A worker asks for tasks with a `Ready` event, which has no timeout. The server handles it by claiming in a loop. Each
+ * claim waits up to `waitMs` for tasks, and a claim that fails with a transient error is retried after `retryMs`.
  */
 const waitMs = 60_000;
 const retryMs = 1000;
 /** The maximum size of a message, because gRPC clients end their stream if they receive a larger one. */
 const bytesMax = 4 * 1024 * 1024;
 /**
- * The maximum memory for tasks that wait for one slow client. Other streams with the same token need the rest of its
- * share.
+ * The maximum bytes of claimed tasks that one stream holds in memory while its client reads too slowly. This keeps one
+ * stream from using up the memory that it shares with other streams that use the same token.
  */
 const heldBytesMax = 16 * 1024 * 1024;
 
-/** Each event needs a scope in a codeQ token, or a Corvo key's permission for the equivalent REST request. */
+/**
+ * The permission check for each kind of event. A codeQ token must have the given scope, and a Corvo API key must be
+ * allowed to call the equivalent REST method.
+ */
 const needs = {
   ready: need("codeq:claim", TaskService.method.claimTask),
   result: need("codeq:result", TaskService.method.submitResult),
@@ -152,8 +155,8 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
         if (jobs.length === 0) continue;
         return this.deliver(jobs, count > 1, call);
       } catch (cause) {
-        // An exceeded limit ends the stream. Retrying instead would let many streams with thousands of events each use
-        // up all memory.
+        // If too many claims are waiting, the stream is closed. Retrying instead would let many streams, each with
+        // thousands of pending `Ready` events, use up all memory.
         if (!(cause instanceof RpcError) || cause.reason === "TOO_MANY_STREAMS") throw cause;
         if (cause.reason === "FORBIDDEN") return errorEvent("PermissionDenied", cause.message);
         if (cause.code === "invalid_argument") return errorEvent("InvalidArgument", cause.message);
@@ -164,9 +167,9 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   /**
-   * Sends claimed tasks to the worker. When a stream dies, the server cannot know how much of its send buffer has
-   * arrived. Tasks for a slow client therefore wait here, as far as memory allows, and are released if the stream ends
-   * first.
+   * Sends claimed tasks to the worker. If the client is reading slowly, the tasks are held here, as far as memory
+   * allows, instead of in the send buffer. If the stream then ends, held tasks can be put back in their queues at once.
+   * That is not safe for buffered tasks, because the worker may have received them.
    */
   private async deliver(jobs: JobBrief[], asBatch: boolean, call: Call): Promise<undefined> {
     const bytes = memoryOfEvent(
@@ -192,8 +195,9 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   /**
-   * Handles a batch of results. Plain completions share one command, unless a different kind of result for the same
-   * task comes before them.
+   * Handles a batch of task results. Successful results without an error are acknowledged together in one Raft command,
+   * and the others are handled individually. A successful result is also handled individually if it follows another
+   * kind of result for the same task, so that their order is kept.
    */
   private async results(results: readonly Result[], call: Call): Promise<Acknowledged[]> {
     const others = new Set<string>();
@@ -272,8 +276,8 @@ async function acknowledged(taskId: string, run: () => Promise<Partial<Acknowled
 }
 
 /**
- * Reports whether a result is a completion without an error, whose value is empty or looks like an object. The command
- * validates the JSON.
+ * Reports whether a result can be part of a batch ack: its status is `COMPLETED`, it has no error, and its JSON is
+ * empty or starts with `{`. The JSON is fully validated later, with the ack.
  */
 function isPlain({ status, resultJson, error }: Result): boolean {
   return status === "COMPLETED" && error === "" && (resultJson.length === 0 || resultJson[0] === "{".charCodeAt(0));
