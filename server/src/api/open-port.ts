@@ -5,8 +5,8 @@ import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
 
 /**
- * Opens the port of `--bind`. Connections wait until a listener is attached. If `beside` is given, the two ports share
- * one connection limit.
+ * Starts listening on the address given by `--bind`. Incoming connections wait until a listener is attached to the
+ * returned port. If `beside` is another open port, the two ports share one connection limit.
  */
 export async function openPort(
   { port, host, connectionsMax, tls, clock }: ServerOptions,

@@ -35,9 +35,9 @@ import { goroutines, type PprofPage, type Wait, waits } from "../../monitoring/p
 import { captureProfile, pprofCpu, pprofHeap } from "../../monitoring/profiling/profile.js";
 import { chosenNamespace } from "../../rpc/admin-caller.js";
 
-/** What the administrative HTTP routes need from the server. */
+/** Holds the dependencies of the administrative HTTP routes. */
 export interface AdminHttp extends BackupDeps {
-  /** Authenticates a caller. It receives the path of the equivalent RPC method. */
+  /** Authenticates a caller. The function receives the path of the RPC method that is equivalent to the HTTP route. */
   authenticate: Authenticate | undefined;
   /** The memory budget for request bodies, which all requests share. */
   budget: Budget;
@@ -45,7 +45,7 @@ export interface AdminHttp extends BackupDeps {
   maySaveAll(who: Principal | undefined): boolean;
   /** Returns the event loop delays and the garbage collection pauses since the server started. */
   waited(): { loop: readonly Wait[]; gc: readonly Wait[] };
-  /** Counts a finished request. */
+  /** Records a finished request in the metrics. `ms` is the request's duration in milliseconds. */
   ended(method: string, route: string, status: number, ms: number): void;
   /** Writes an audit record. */
   audit(call: Call, status: number, startMs: number): void;
@@ -60,11 +60,11 @@ interface AdminRequest {
   clock: Clock;
   startMs: number;
   who?: Principal;
-  /** The access rule of the route. */
+  /** The access rule that the caller must satisfy to use the route. */
   access?: Access;
   /** This controller is aborted when the caller disconnects or loses access. */
   over: AbortController;
-  /** Stops watching the caller's access. */
+  /** Cancels the watch that aborts this request when its caller loses access. */
   unwatch?: () => void;
   /** Returns the error to send if the caller has lost access since the request started. */
   lostAccess(): RpcError | undefined;
@@ -84,9 +84,15 @@ interface AdminRoute {
   serve(context: AdminHttp, call: AdminRequest, caller: Call): Promise<void>;
 }
 
-/** A client that reads nothing for this long is disconnected, because a running backup keeps old files on disk. */
+/**
+ * A client that reads nothing from a download for this many milliseconds is disconnected. Otherwise, its unfinished
+ * backup would prevent the server from deleting old files.
+ */
 const stalledMs = 60_000;
-/** The maximum size of one write. Even a slow client reads this much long before it counts as stalled. */
+/**
+ * A download is written in pieces of at most this many bytes. The pieces are small, so that even a slow client can read
+ * each piece well within the `stalledMs` timeout.
+ */
 const pieceBytesMax = 64 * 1024;
 
 /** Creates a route that records a profile during the request and streams it to the caller. */
@@ -115,7 +121,8 @@ const chromeProfile = profile((call, seconds, gone) => {
 });
 
 /**
- * Creates a pprof route whose data needs no recording. It sends text with `?debug=1` or `2`, and otherwise a profile.
+ * Creates a pprof route for data that is available immediately, without a recording period. The route responds with
+ * text if the request has `?debug=1` or `?debug=2`, and otherwise with a binary profile if there is one.
  */
 const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): AdminRoute => ({
   verb: "GET",
@@ -217,17 +224,20 @@ async function serve(context: AdminHttp, route: AdminRoute, call: AdminRequest):
   const who = await authorize(context, call, route.verb, route.method(call.query));
   call.who = principalOf(who);
   watch(context, call, who.method);
-  // The audit record keeps the caller's current role, because that role decides who may read the record.
+  // Capture the caller's role before the request runs. The role is stored in the audit record, where it decides who may
+  // read that record.
   const recorded = withFrozenAccess(who);
   const audit = (status: number): void => {
-    // A full restore gets no audit record here, because it has closed the log. A dry run changes nothing.
+    // A full restore is not audited here, because the restore has closed the Raft log that would store the audit
+    // record. A dry run is not audited, because it changes nothing.
     if (route.verb === "POST" && !call.restored && !isDryRun(call.query)) context.audit(recorded, status, call.startMs);
   };
   try {
     await route.serve(context, call, who);
   } catch (cause) {
     const { status } = restError(cause, { errorCode: route.code });
-    // A failed request is audited too if it has imported jobs, or if an internal error may hide a change.
+    // A failed request is audited too if it has already imported jobs. The same applies after an internal error,
+    // because the request may have changed data before it failed.
     if (call.imported || (status >= 500 && !callerLeft(cause))) audit(status);
     throw cause;
   } finally {
@@ -247,7 +257,10 @@ function watch({ guard }: AdminHttp, call: AdminRequest, method: DescMethod): vo
   });
 }
 
-/** Checks that the caller may use the named `AdminService` method, and returns the request as a call of that method. */
+/**
+ * Checks that the caller may use the named `AdminService` method. Returns a `Call` object that represents the HTTP
+ * request as a call to that RPC method.
+ */
 async function authorize(
   context: AdminHttp,
   { req, over: { signal } }: AdminRequest,
@@ -372,9 +385,13 @@ function assertAccess(call: AdminRequest): void {
   if (refusal !== undefined) throw refusal;
 }
 
-/** Resolves when the client has read enough, or has disconnected. A stalled client is disconnected. */
+/**
+ * Resolves when the response can accept more data or the client has disconnected. If neither happens within
+ * `stalledMs`, this function closes the connection.
+ */
 async function drained({ res, clock }: AdminRequest): Promise<void> {
-  // Aborting this controller removes the listener of whichever event did not occur.
+  // We wait for either "drain" or "close". Aborting this controller afterwards removes the listener for the other
+  // event.
   const over = new AbortController();
   const cancelTimer = clock.after(stalledMs, () => abortResponse(res));
   try {
@@ -385,7 +402,10 @@ async function drained({ res, clock }: AdminRequest): Promise<void> {
   }
 }
 
-/** Aborts a response. An HTTP/2 stream needs an error for that, or it would end as if the response were complete. */
+/**
+ * Aborts a response. An HTTP/2 stream must be destroyed with an error, because the client would otherwise take the
+ * partial response for a complete one.
+ */
 function abortResponse(res: NodeResponse): void {
   res.destroy("stream" in res ? new Error("the response is incomplete") : undefined);
 }

@@ -34,7 +34,10 @@ export function isPage(path: string): boolean {
 /** Serves the dashboard's static files, compressed if the browser allows it, and one HTML page for all other paths. */
 export class Dashboard {
   readonly #files = new Map<string, Promise<Buffer>>();
-  /** The HTML page and the list of assets are not cached, because a new build replaces them. */
+  /**
+   * Reads `index.html`. Neither this page nor the list of asset names is cached, because rebuilding the dashboard
+   * replaces them.
+   */
   readonly #index = sharedRun(() => readFile(new URL("index.html", this.folder), "utf8"));
   readonly #assetNames = sharedRun(() => readdir(new URL("assets/", this.folder)));
 
@@ -70,8 +73,8 @@ export class Dashboard {
   }
 
   /**
-   * Returns the HTML page, which is the same for every address. Its links are relative to `/ui/`, so they work behind
-   * any prefix.
+   * Returns the dashboard's HTML page, which is served for every dashboard URL. The page's links are relative to
+   * `/ui/`, so they also work when a proxy adds a path prefix.
    */
   private async document(path: string): Promise<PageResponse> {
     const text = await this.#index();

@@ -41,12 +41,14 @@ import { type Dashboard, isPage } from "./dashboard.js";
 export interface HttpContext {
   clock: Clock;
   replica: Replica;
-  /** This node's membership in shard 0. It is undefined on a node that cannot have peers. */
+  /**
+   * Tracks which nodes belong to the Raft group of shard 0. It is undefined on a node that cannot be part of a cluster.
+   */
   membership?: Membership;
   options: ServerOptions;
   metrics: Metrics;
   codeqMetrics: { text(): Promise<string> };
-  /** Where the event streams of each shard come from. */
+  /** For each shard, the objects that the HTTP event streams need in order to read that shard's events. */
   eventSources: readonly { events: EventHub; replica: Replica; clock: Clock }[];
   outputStreams: OutputStreams;
   namespaces: NamespaceShards;
@@ -58,7 +60,7 @@ export interface HttpContext {
   docs: { openapi: Uint8Array; page: Uint8Array } | undefined;
   /** The pages below /ui. It is undefined if the dashboard was not built. */
   dashboard: Dashboard | undefined;
-  /** Checks access below /api/ and /debug/. */
+  /** Authenticates and authorizes requests for paths under `/api/` and `/debug/`, and for `/metrics`. */
   guard: Guard;
   /** Returns why `/readyz` fails, or undefined if the node is ready. */
   whyNotReady: () => string | undefined;
@@ -104,7 +106,8 @@ export function httpHandler(context: HttpContext): NodeHandler {
     );
     const send: Send = (status, type, body, headers) =>
       write(res, context.clock.monotonicMs() - startMs, status, type, body, headers);
-    // Like codeQ, we redirect a path with a trailing slash. The fixed prefix keeps the target on this server.
+    // For compatibility with codeQ, a path with a trailing slash is redirected to the same path without it. The path
+    // must start with `/v1/codeq/`, so the redirect cannot lead to another server.
     if (path.startsWith("/v1/codeq/") && path.endsWith("/")) {
       const location = path.slice(0, -1) + url.slice(path.length);
       return send(method === "GET" ? 301 : 307, "text/plain", nothing, { location });
@@ -139,8 +142,8 @@ export function httpHandler(context: HttpContext): NodeHandler {
     };
     const needed = method !== "OPTIONS" && isGuarded(path);
     let admitted = needed ? admit(req, isKnown ? name : undefined) : undefined;
-    // codeQ's scrapers send no credential, so such a request gets only the codeQ metrics. A wrong credential is still
-    // an error.
+    // Metrics scrapers that were set up for codeQ send no credential. Instead of rejecting such a request, we respond
+    // with only the codeQ-compatible metrics. A request with a wrong credential is still rejected.
     if (servesCodeq && path === "/metrics" && admitted instanceof RpcError && credentialOf(headerOf(req)) === "") {
       admitted = undefined;
       route = async (send) => sendMetrics(send, await context.codeqMetrics.text());
@@ -151,15 +154,19 @@ export function httpHandler(context: HttpContext): NodeHandler {
   };
 }
 
-/** Returns a path without its ID, as access rules and metrics name it. */
+/**
+ * Returns the route name that access rules and metrics use for a URL path. Paths that differ only in their job ID or
+ * bulk task ID have the same route name.
+ */
 function routeName(path: string): string {
   if (outputJobId(path) !== undefined) return outputRoute;
   return progressTask(path) === undefined ? path : bulkProgressRoute;
 }
 
 /**
- * Serves a route once it is the caller's turn to read, because metrics for many queues are slow to render. The caller
- * can disconnect or lose access during the wait.
+ * Waits for the caller's turn in the read scheduler (`ReadTurns`), and then serves the route. These requests take turns
+ * because rendering the metrics of many queues is slow. The route does not run if the caller disconnects or loses
+ * access during the wait.
  */
 async function respondInTurn(
   { readTurns, guard }: HttpContext,
@@ -204,7 +211,8 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
     routes["/docs"] = (send) => send(200, "text/html; charset=utf-8", page, { "cache-control": "public, max-age=300" });
   }
   const names = `${context.dashboard ? "/ui/ " : ""}${context.docs ? "/docs /openapi.json " : ""}`;
-  // The root redirects to the dashboard, or else to the API documentation. The body is a line of text for curl.
+  // The path `/` redirects to the dashboard, or to the API documentation if there is no dashboard. The response body
+  // lists the main paths for people who use curl.
   const first = context.dashboard ? "ui/" : context.docs && "docs";
   routes["/"] = (send) =>
     send(
@@ -320,7 +328,7 @@ function runtimeFacts(): () => Record<string, number> {
   }).observe({ entryTypes: ["gc"] });
   const loop = monitorEventLoopDelay({ resolution: 5 });
   return () => {
-    // The monitor starts only with the first request, because it runs 200 timers a second.
+    // The event loop monitor fires a timer 200 times a second, so it stays off until this route is first requested.
     loop.enable();
     const longestMs = Math.max(0, loop.max / 1e6 - 5);
     loop.reset();

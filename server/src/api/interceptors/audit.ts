@@ -24,8 +24,9 @@ export const audit =
     if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
     const startedMs = guard.audit.clock.monotonicMs();
     const caller = principalOf(call)!;
-    // A caller can send an API key in place of its hash, even in the URL. The audit record must neither contain such a
-    // key nor reveal that it is valid.
+    // A caller may put a secret API key where the key's hash is expected, even in the URL. Unless the value is the hash
+    // of a key that the caller may see, the audit record omits it. The record then neither leaks a secret nor reveals
+    // whether the secret is valid.
     const { keyHash = "" } = request.message as { keyHash?: string };
     const named = guard.directory.identityOf(keyHash);
     const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));
@@ -50,7 +51,8 @@ export const audit =
     } finally {
       decision ??= decisions.get(call);
       const { validateOnly, note } = request.message as { validateOnly?: boolean; note?: string };
-      // `SignIn` replaces the call's principal, and the record then names the new principal.
+      // `SignIn` changes the call's principal to the user who has just signed in. In that case, the audit record names
+      // that user.
       const principal = principalOf(call) === caller ? recorded : principalOf(call)!;
       // Anonymous calls, such as signing out without a session, are not recorded, because anyone could use them to fill
       // the log.
@@ -65,8 +67,8 @@ export const audit =
   };
 
 /**
- * Reports whether a response belongs to a schedule declaration that changed nothing. Workers repeat their declarations
- * several times a minute, so those are not recorded.
+ * Reports whether this is a `DeclareSchedules` response in which nothing changed. Workers declare their schedules again
+ * several times a minute, so such calls are left out of the audit log.
  */
 function repeatsDeclaration(response: unknown): boolean {
   return (
@@ -75,9 +77,11 @@ function repeatsDeclaration(response: unknown): boolean {
 }
 
 /**
- * Returns the caller as it is before the call, because a record's role and namespace decide who may read it. A change
- * to the whole server is recorded in `default`, even if an admin has selected another namespace. An import is recorded
- * in the selected namespace, which receives the jobs.
+ * Returns the principal to store in a call's audit record. The role and namespace are captured before the call runs,
+ * because they decide who may read the record.
+ *
+ * A change that affects the whole server is recorded in the `default` namespace, even if the admin has selected another
+ * namespace. The exception is a job import, which is recorded in the namespace that receives the jobs.
  */
 function recordedAs(call: Call): Principal {
   const who = principalOf(withFrozenAccess(call))!;
@@ -93,12 +97,14 @@ const withoutUrl = ({ method, rest }: Call): Pick<Call, "method" | "rest"> => ({
 });
 
 /**
- * Matches the names of fields that identify an object. Other fields are not recorded, because they may hold secrets.
+ * Matches the names of request fields that identify an object, such as `id` or `queue`. Only such a field can become
+ * the subject of an audit record, because other fields may hold secrets.
  */
 const identifying = /^(id|name|queue|pattern|key_hash|.+_id)$/;
 
 /**
- * Returns the ID or name of the object that a call changes, which is the request's first field, or "" if there is none.
+ * Returns the ID or name of the object that a call changes, taken from the request's first field. Returns an empty
+ * string if that field is not an identifier.
  */
 function subjectOf({ input }: DescMethod, message: object): string {
   const field = input.fields.find(({ number }) => number === 1);

@@ -1,4 +1,4 @@
-// The interceptor that rejects requests outside the limits that the protos set on their fields.
+// The interceptor that rejects a request if a field violates a limit declared in the `.proto` files.
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { FieldLimits, refusalOf } from "@corvo/protocol";
@@ -11,12 +11,12 @@ import { readsEngine, reportsIndex } from "./log-index.js";
 
 const writeLimits = new FieldLimits();
 /**
- * Lists in reads have a lower limit. A read waits for its turn, and meanwhile a long list of short strings uses several
- * times the memory that is counted for it.
+ * Read requests have a lower limit on list length than writes. A read stays in memory while it waits to be scheduled,
+ * and a decoded list of short strings uses several times more memory than the server has budgeted for the request.
  */
 const readLimits = new FieldLimits(10_000);
 
-/** Rejects requests that are outside the limits that the protos set on their fields. */
+/** Rejects a request if a field violates a limit declared in the `.proto` files, such as a maximum length. */
 export const fieldLimits =
   (deps: RpcDeps): Interceptor =>
   (next) =>

@@ -1,5 +1,5 @@
-// The interceptor that lets a read identify its job by a key. A command keeps the key instead, and the engine resolves
-// it when it applies the command.
+// The interceptor that lets a read request identify a job by its unique key or idempotency key, by replacing that key
+// with the job's ID. Write requests are left unchanged, because the engine looks up the key when it applies the write.
 import { getOption } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
 import { field as fieldRules } from "@corvo/gen/corvo/options/v1/options_pb.js";

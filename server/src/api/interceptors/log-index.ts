@@ -8,9 +8,11 @@ import { applied, setLogIndex } from "../../rpc/index-waits.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
- * Makes a read of the engine wait for the log index that the caller asks for. The read reports the index that it saw in
- * the `Corvo-Log-Index` header, even with an error, and in `log_index` if the response has that field. A write reports
- * an index that includes its changes.
+ * Delays a read until this node has applied the Raft log index that the caller asks for.
+ *
+ * Every response reports a log index in the `Corvo-Log-Index` header. A read reports the index at which it ran, even if
+ * it fails, and also sets the response's `log_index` field if there is one. A write reports an index that includes its
+ * changes.
  */
 export const logIndex =
   (deps: RpcDeps): Interceptor =>
@@ -36,13 +38,14 @@ export function readsEngine(method: DescMethod): boolean {
   return method.idempotency === MethodOptions_IdempotencyLevel.NO_SIDE_EFFECTS;
 }
 
-/** Reports whether a method's errors also carry the applied log index. */
+/** Reports whether a method's error responses must include the Raft log index that this node has applied. */
 export function reportsIndex(method: DescMethod): boolean {
   return readsEngine(method) && !methodsThatSetIndex.has(method.name);
 }
 
 /**
- * These methods either read the search index and report its log index themselves, or read nothing that is in the log.
+ * The `logIndex` interceptor skips these methods. Most of them query the search index, and report for themselves which
+ * Raft log index their result includes. The others read no replicated state.
  */
 const methodsThatSetIndex = new Set([
   ...["SearchJobs", "SearchFulltext", "CountJobs", "CompareErrorGroup", "PreviewBulk", "GetChildren"],

@@ -1,4 +1,4 @@
-// The interceptor that makes changes of keys, roles and namespaces wait for their turn.
+// The interceptor that runs changes to API keys, roles and namespaces one at a time.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import type { Interceptor } from "@connectrpc/connect";
@@ -6,7 +6,10 @@ import { accessOf, Caller, RpcError, restExtensions } from "@corvo/transport";
 import type { RpcDeps } from "../../rpc/deps.js";
 import { callIn } from "../../util/call-context.js";
 
-/** Makes a request that changes access wait for its turn in `AccessChanges`, and then checks its caller again. */
+/**
+ * Queues a request that changes access rights in `AccessChanges`, which runs such requests one at a time. The caller is
+ * authorized again after the wait, because an earlier request may have revoked the caller's access.
+ */
 export const oneChange =
   ({ guard }: RpcDeps): Interceptor =>
   (next) =>
@@ -21,8 +24,8 @@ export const oneChange =
   };
 
 /**
- * Reports whether a method can change access. Signing in and out does not count, because it grants nothing beyond the
- * credential.
+ * Reports whether a method can change anyone's access rights. Signing in and signing out do not count, because a
+ * session has no more rights than the credential that created it.
  */
 function changesAccess(method: DescMethod): boolean {
   return (

@@ -7,7 +7,7 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import type { LongRead } from "../../rpc/read-turns.js";
 import { callIn } from "../../util/call-context.js";
 
-/** Makes a read wait for its caller's turn in `ReadTurns`. */
+/** Delays each read request until the read scheduler (`ReadTurns`), which rotates between tenants, lets it run. */
 export const readTurns =
   ({ readTurns, guard }: RpcDeps): Interceptor =>
   (next) =>
@@ -25,7 +25,10 @@ export const readTurns =
     return response;
   };
 
-/** Runs a read that takes several turns, and checks the caller's access again when it starts. */
+/**
+ * Runs a slow read that pauses regularly to let other requests run. The read may have to wait before it starts, so the
+ * caller's access is checked again at that point.
+ */
 export function longRead<T>(
   { readTurns, guard }: RpcDeps,
   call: Call,

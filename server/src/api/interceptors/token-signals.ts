@@ -1,4 +1,5 @@
-// The interceptor that restricts a job token to its own job and to the signals that it lists.
+// The interceptor that checks signals sent with a job token, which is a credential that gives a browser access to a
+// single job. The token may signal only that job, and only with the signal names listed in the token.
 import { createHash } from "node:crypto";
 import { isMessage } from "@bufbuild/protobuf";
 import type { Interceptor } from "@connectrpc/connect";
@@ -11,8 +12,8 @@ import { forbidden } from "../../auth/refusals.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
- * The maximum size of a signal's value from a job token. At this size, a browser's unread signals always leave room for
- * the application's signals.
+ * The maximum size, in bytes, of a signal value sent with a job token. A job can hold only a limited amount of unread
+ * signals, and this limit keeps a browser from using up the space that the application's own signals need.
  */
 const valueBytesMax = 4096;
 
@@ -35,8 +36,8 @@ export const tokenSignals: Interceptor = (next) => (request) => {
       { field: "value_json" },
     );
   message.fromToken = true;
-  // Request IDs are shared within a namespace. Without this hash, a browser could use up an ID that the application is
-  // going to send.
+  // All callers in a namespace share the same request IDs. We hash the browser's request ID together with the job ID,
+  // so that a browser cannot claim an ID that the application is going to use later.
   if (message.requestId !== "")
     message.requestId = createHash("sha256").update(`${message.jobId} ${message.requestId}`).digest("base64url");
   return next(request);

@@ -22,18 +22,22 @@ type Item = MessageInitShape<typeof AttentionSchema>;
 
 const itemsMax = 20;
 const hourMs = 3_600_000;
-/** A held job is reported once it has waited this long for approval. */
+/** A held job causes an alert once it has waited this many milliseconds for approval. */
 const heldMsMax = 86_400_000;
 const heldSearched = 500;
 /** A queue is reported as growing only if it has gained at least this many pending jobs in ten minutes. */
 const growthMin = 100;
-/** The number of samples of a queue's size. They are a minute apart, so they span ten minutes. */
+/**
+ * To detect growth, we compare this many samples of a queue's size. The samples are a minute apart, so they span ten
+ * minutes.
+ */
 const growthMinutes = 11;
 /** How many of the most recent error groups are searched for jobs that have died. */
 const groupsSearched = 100;
 
 /**
- * Returns the overview's alerts that the caller may see, most serious first. `queues` are the queues that it may list.
+ * Returns the alerts to show this caller on the dashboard's overview page, most serious first. `queues` must contain
+ * only the queues that the caller may list.
  */
 export function attention(deps: LiveDeps, call: Call, queues: readonly QueueRow[], nowMs: number): Item[] {
   const parts = overviewPartsOf(call);
@@ -95,8 +99,9 @@ function noWorker(queue: QueueRow, nowMs: number): Item[] {
 }
 
 /**
- * Returns an alert for each queue in which jobs died within the last hour and that still has dead jobs. The alert names
- * the most recent error group that has dead jobs and is neither resolved nor muted.
+ * Returns an alert for each queue that still has dead jobs and in which a job died within the last hour. The alert
+ * names the queue's most recent error group (a set of similar errors), ignoring groups that are resolved, are muted or
+ * have no dead jobs.
  */
 function recentlyFailing(deps: LiveDeps, call: Call, queues: readonly QueueRow[], nowMs: number): Item[] {
   const deadNow = new Map(queues.filter(({ dead }) => dead > 0).map(({ name, dead }) => [name, dead]));
@@ -114,7 +119,8 @@ function recentlyFailing(deps: LiveDeps, call: Call, queues: readonly QueueRow[]
     const died = points.reduce((sum, { dead }) => sum + dead, 0);
     const jobs = Math.min(died, left);
     const rest = left < died ? ` (${left} still dead)` : "";
-    // An error group keeps only its first message, so the alert calls it an example.
+    // An error group stores only the first of its similar error messages, so the alert labels that message as an
+    // example.
     const [example] = one.sample.trim().split(/[\r\n]/, 1);
     const message = `${died} ${died === 1 ? "job" : "jobs"} died in queue ${name} in the last hour${rest}. Example error: ${example}`;
     const since = timestamp(points[0].atMs);

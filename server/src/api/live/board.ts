@@ -6,7 +6,10 @@ import { WatchResponseSchema } from "@corvo/gen/corvo/v1/live_pb.js";
 import { type Access, accessOf, type Call, restExtensions } from "@corvo/transport";
 import { LongRead, type ReadTurns } from "../../rpc/read-turns.js";
 
-/** Some of the fields of a `WatchResponse`. Encoded parts can be concatenated, because protobuf merges them. */
+/**
+ * A partial `WatchResponse`. Several encoded parts can be concatenated into one response, because protobuf merges
+ * concatenated messages.
+ */
 export type Part = MessageInitShape<typeof WatchResponseSchema>;
 
 export function encodePart(part: Part): Uint8Array {
@@ -15,13 +18,22 @@ export function encodePart(part: Part): Uint8Array {
 
 type Rows<Row> = Iterable<readonly [key: string, row: Row]>;
 
-/** Describes how to read and encode the rows of one topic for one tenant. */
+/**
+ * Describes how to read and encode the rows of a topic, which is a data set that dashboards can subscribe to, such as
+ * the list of queues.
+ */
 export interface Topic<Row extends object> {
-  /** Callers need permission for this method to receive the rows. */
+  /** A caller receives this topic's rows only if the caller has permission to call this RPC method. */
   readonly method: Parameters<typeof accessOf>[0];
-  /** The minimum time between two refreshes. If undefined, any new log entry allows a refresh. */
+  /**
+   * The minimum time between two refreshes of the cached rows, in milliseconds. If it is undefined, the rows can be
+   * refreshed after every new Raft log entry.
+   */
   readonly everyMs?: number;
-  /** Returns the current rows by key. A slow topic uses `read` to yield to other work. */
+  /**
+   * Returns the topic's current rows, each with its key. An implementation that takes long must call `read.end()`
+   * regularly to let other requests run.
+   */
   rows(call: Call, read: LongRead): Rows<Row> | Promise<Rows<Row>>;
   /** Returns the message that announces a new or changed row. */
   changed(row: Row, call: Call): Part;
@@ -33,15 +45,24 @@ export interface Topic<Row extends object> {
 interface CachedRow {
   row: object;
   bytes: Uint8Array;
-  /** The version of the board in which the row last changed. */
+  /** The value of `Board.version` when this row last changed. */
   version: number;
-  /** The last refresh that found the row. Rows that a refresh does not find are removed. */
+  /**
+   * The number of the last refresh in which this row still existed. After each refresh, rows with an older number are
+   * removed from the cache.
+   */
   round: number;
 }
 
-/** A topic without `everyMs` is refreshed after this long, even if the log has no new entry. */
+/**
+ * The cached rows of a topic that does not set `everyMs` expire after this many milliseconds, even if the Raft log has
+ * no new entry.
+ */
 const quietMs = 1_000;
-/** A board remembers at most this many removed rows. Beyond that, subscribers that are behind get all rows again. */
+/**
+ * The cache remembers the keys of at most this many removed rows. Above this limit it forgets them, and subscribers
+ * that have missed a removal receive all rows again.
+ */
 const goneMax = 10_000;
 
 /**
@@ -50,19 +71,21 @@ const goneMax = 10_000;
  */
 export class Board {
   readonly access: Access;
-  /** The version rises with each refresh that changes a row. */
+  /** The version of the cached rows. It increases with each refresh that adds, changes or removes a row. */
   version = 1;
   private readonly rows = new Map<string, CachedRow>();
   /** Maps the key of each removed row to the version in which it was removed. */
   private gone = new Map<string, number>();
-  /** The board no longer knows which rows were removed up to and including this version. */
+  /** The cache has forgotten which rows were removed in this version and in earlier versions. */
   private forgotten = 0;
   private round = 0;
   private refreshedMs = Number.NEGATIVE_INFINITY;
   private refreshedIndex = -1;
-  /** The rows reflect at least this log index. It is -1 until they have been read for the first time. */
+  /** The cached rows include all changes up to this Raft log index. It is -1 until the first refresh has finished. */
   index = -1;
-  /** The last result of `since`, which is reused because most subscribers ask for the same changes. */
+  /**
+   * Caches the last result of `since()`, because most subscribers are at the same version and need the same changes.
+   */
   private last = { from: -1, to: -1, parts: [] as Uint8Array[] };
 
   private refreshing: Promise<number> | undefined;
@@ -75,15 +98,15 @@ export class Board {
   }
 
   /**
-   * Refreshes the rows if they may have changed, yielding to other work in between. `index` is the log index that they
-   * must include. Returns the time spent, in milliseconds.
+   * Reads the rows again if they may have changed, pausing regularly to let other requests run. `index` is the Raft log
+   * index that this node has applied. Returns the time spent reading, in milliseconds.
    */
   async refresh(call: Call, index: number): Promise<number> {
     while (this.refreshing !== undefined) await this.refreshing;
     const nowMs = this.turns.clock.monotonicMs();
     const sinceMs = nowMs - this.refreshedMs;
     const { everyMs } = this.topic;
-    // Rates and waiting workers change without a log entry, so the rows are also refreshed as time passes.
+    // Throughput rates and waiting workers change without a Raft log entry, so the rows also expire after some time.
     if (sinceMs < (everyMs ?? quietMs) && (everyMs !== undefined || index <= this.refreshedIndex)) return 0;
     this.refreshedMs = nowMs;
     this.refreshedIndex = index;
@@ -106,7 +129,8 @@ export class Board {
       await read.end();
     }
     if (seen < this.rows.size) this.removeMissingRows(next);
-    // The version is raised last, so that a subscriber that read during the refresh receives these changes again.
+    // The version increases only after all rows have been updated. A subscriber that read the cache in the middle of
+    // the refresh therefore keeps the old version number, and receives all of these changes next time.
     else if (isChanged) this.version = next;
     this.index = index;
     return read.ranMs;
@@ -139,7 +163,10 @@ export class Board {
     this.forgotten = version;
   }
 
-  /** Reports whether the board still knows all changes since `version`. If not, the subscriber needs all rows again. */
+  /**
+   * Reports whether the cache can still list all changes since `version`. If it cannot, a subscriber at that version
+   * must be sent all rows again.
+   */
   remembers(version: number): boolean {
     return version >= this.forgotten;
   }

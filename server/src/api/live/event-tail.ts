@@ -15,16 +15,20 @@ import type { Part } from "./board.js";
 const shownMax = 500;
 /** The maximum number of events that are checked against the filter for one response. */
 const checkedMax = 2_000;
-/** A subscriber that is more than this many events behind skips all but the newest `checkedMax`. */
+/** If a subscriber falls more than this many events behind, it skips ahead to the newest `checkedMax` events. */
 const waitingMax = 10_000;
 
-/** Streams events to one subscriber. If it falls far behind, it skips events and reports how many. */
+/**
+ * Streams events to one subscriber. If the subscriber falls far behind, older events are skipped, and the response says
+ * how many.
+ */
 export class EventTail {
   private seenSeq: number;
 
   /**
-   * The request's `last_event_id` says where to continue. Without it, the stream continues after the log index
-   * `afterIndex`. If that is 0 too, `from_now` chooses between the newest and the oldest stored event.
+   * Chooses where the stream starts. If the request has a `last_event_id`, the stream starts after that event.
+   * Otherwise, it starts after the Raft log index `afterIndex`. If both are 0, it starts with the oldest stored event,
+   * or with the next new event if `from_now` is set.
    */
   constructor(
     private readonly events: EventLog,
@@ -58,8 +62,8 @@ export class EventTail {
 }
 
 /**
- * Returns the sequence number of the last event at or before a log index. If no such event is stored, it returns the
- * number before the first stored event.
+ * Returns the sequence number of the last event at or before a Raft log index. If no such event is stored, it returns
+ * `events.firstSeq - 1`.
  */
 function lastSeqAt(events: EventLog, index: number): number {
   let low = events.firstSeq - 1;

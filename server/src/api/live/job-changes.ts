@@ -1,4 +1,4 @@
-// Uses the event log to find out which of the jobs that dashboards are showing have changed.
+// Reads the event log to detect changes to the jobs that are currently shown in a dashboard.
 
 import { type EventLog, EventType } from "@corvo/engine";
 
@@ -38,7 +38,10 @@ export class JobChanges {
     if (job !== undefined && --job.readers === 0) this.watched.delete(seq);
   }
 
-  /** Marks the jobs that new events have changed. If some of those events are no longer stored, it marks all jobs. */
+  /**
+   * Reads the new events, and marks the watched jobs that they affect as changed. If some of the new events have
+   * already been discarded, every watched job is marked as changed.
+   */
   refresh(): void {
     const { events, watched } = this;
     const last = events.lastSeq;

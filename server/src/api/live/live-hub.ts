@@ -16,11 +16,12 @@ type Request = ConstructorParameters<typeof Watcher>[3];
 /** Changes are sent up to four times per second. */
 const roundIntervalMs = 250;
 /**
- * After each round and each cache refresh, the hub pauses for this multiple of the time spent. A tenant therefore uses
- * at most 4 % of the event loop, and only delays its own subscribers.
+ * After sending a round of updates or refreshing a tenant's cached rows, the hub waits this many times as long as the
+ * work took before it repeats that work. A tenant's refreshes therefore use at most 4% of the event loop, and a slow
+ * refresh delays only that tenant's subscribers.
  */
 const pauseFactor = 24;
-/** A round yields to other work whenever it has run for this long. */
+/** While the hub sends updates to its subscribers, it yields to the event loop after this many milliseconds of work. */
 const sliceMs = 2;
 /** A subscriber that leaves a response unread for this long is disconnected. */
 const stuckMsMax = 60_000;
@@ -35,12 +36,15 @@ interface LiveSink {
   end(error: RpcError): void;
 }
 
-/** A tenant's boards, and a call that has the tenant's access, with which the boards are refreshed. */
+/**
+ * Holds the cached rows (`boards`) of one tenant. `call` has that tenant's permissions, and is used to read the rows
+ * when the caches are refreshed.
+ */
 type TenantView = Pick<Sources, "tenant" | "boards"> & { call: Call };
 
 /**
- * Sends live updates to dashboards in rounds. A tenant's rows are read, compared and encoded once for all of its
- * subscribers.
+ * Sends periodic live updates to all open dashboards. Subscribers who may see exactly the same data count as one
+ * tenant, and share the work of reading, comparing and encoding that data.
  */
 export class LiveHub {
   private readonly readers = new Map<Watcher, LiveSink>();
@@ -49,14 +53,20 @@ export class LiveHub {
   private cancelTimer: (() => void) | undefined;
   private isRunning = false;
   private notBeforeMs = 0;
-  /** For each tenant whose last refresh was slow, the monotonic time before which its caches are not refreshed. */
+  /**
+   * Maps each tenant whose last cache refresh was slow to the earliest time of its next refresh, in milliseconds on the
+   * monotonic clock.
+   */
   private readonly cooldowns = new Map<string, number>();
 
   constructor(private readonly deps: LiveDeps) {
     this.changes = new JobChanges(deps.replica.engine.events);
   }
 
-  /** Sends the state and its changes until the returned function is called. */
+  /**
+   * Subscribes a dashboard. `sink` first receives the current state and then every change. Returns a function that ends
+   * the subscription.
+   */
   watch(call: Call, request: Request, sink: LiveSink): () => void {
     const watcher = new Watcher(this.deps, this.changes, call, request);
     this.readers.set(watcher, sink);
@@ -67,7 +77,7 @@ export class LiveHub {
     };
   }
 
-  /** Returns the complete state once, for a poll. */
+  /** Returns the complete current state as one encoded response, for a client that polls instead of streaming. */
   async read(call: Call, request: Request): Promise<Uint8Array> {
     const watcher = new Watcher(this.deps, this.changes, call, request);
     try {
@@ -105,7 +115,7 @@ export class LiveHub {
     const nowMs = this.deps.clock.monotonicMs();
     costMs += nowMs - sinceMs;
     for (const [tenant, untilMs] of this.cooldowns) if (untilMs < nowMs) this.cooldowns.delete(tenant);
-    // Boards that no subscriber used in this round are dropped.
+    // Drop the cached rows that no subscriber needed in this round of updates.
     this.tenants = used;
     this.notBeforeMs = nowMs + pauseAfter(costMs, before);
     this.isRunning = false;
@@ -117,7 +127,8 @@ export class LiveHub {
     const view = this.viewOf(watcher, used);
     if (watcher.busySinceMs !== 0) {
       if (nowMs - watcher.busySinceMs > stuckMsMax) this.end(watcher, sink, notReading());
-      // The subscriber gets the latest state once it has read the previous response.
+      // The previous response is still in progress, so skip this subscriber. A later round will send it the latest
+      // state.
       return;
     }
     watcher.busySinceMs = nowMs;
@@ -127,7 +138,7 @@ export class LiveHub {
       if (!this.readers.has(watcher)) return;
       for (const response of await watcher.next(sources)) {
         await sink.send(response);
-        // Encoding a large state as JSON is slow, so other reads get a turn between responses.
+        // Encoding a large state as JSON is slow, so we let other read requests run between two responses.
         await this.deps.readTurns.next(watcher.call);
       }
     } catch (cause) {
@@ -141,13 +152,19 @@ export class LiveHub {
     if (this.readers.delete(watcher)) sink.end(error);
   }
 
-  /** Reports whether another node has become the leader. Only the leader knows the rates and the workers. */
+  /**
+   * Reports whether another node has become the leader. Live updates must come from the leader, because only the leader
+   * knows the current throughput rates and workers.
+   */
   private hasOtherLeader(): boolean {
     const { cluster } = this.deps;
     return cluster?.hasPeers === true && !cluster.leads && cluster.leader !== undefined;
   }
 
-  /** Returns the boards that a subscriber needs, and adds them to `used`, which keeps them until the next round. */
+  /**
+   * Returns the row caches (boards) for a subscriber's topics, and creates any that are missing. The caches are also
+   * added to `used`, so that they are kept for the next round of updates.
+   */
   private viewOf({ call, request }: Watcher, used: Map<string, Map<LiveTopic, Board>>): TenantView {
     const tenant = tenantOf(call);
     const known = used.get(tenant) ?? this.tenants.get(tenant) ?? new Map<LiveTopic, Board>();
@@ -163,8 +180,9 @@ export class LiveHub {
   }
 
   /**
-   * Returns the tenant's boards without refreshing them if the tenant is in a cooldown, and otherwise undefined. The
-   * parts of a response that do not come from boards stay current.
+   * Returns a tenant's cached rows without refreshing them, if the tenant is in a cooldown after a slow refresh.
+   * Returns undefined if the rows should be refreshed. A cooldown does not delay uncached data, such as events and
+   * watched jobs.
    */
   private duringCooldown({ tenant, boards }: TenantView): Sources | undefined {
     if (!this.cooldowns.has(tenant)) return undefined;
@@ -173,7 +191,10 @@ export class LiveHub {
     return index === -1 ? undefined : { tenant, boards, index };
   }
 
-  /** Refreshes a tenant's boards, and starts a cooldown for the tenant if that was slow. */
+  /**
+   * Refreshes a tenant's cached rows. If that was slow, it starts a cooldown, during which the tenant's existing
+   * subscribers cause no further refreshes.
+   */
   private async refresh({ tenant, boards, call }: TenantView): Promise<Sources> {
     const index = this.deps.replica.engine.appliedIndex;
     const before = process.cpuUsage();
@@ -185,8 +206,8 @@ export class LiveHub {
 }
 
 /**
- * Returns the length of the pause that follows `tookMs` of work. It is based on CPU time, because on a busy machine the
- * elapsed time would cause pauses so long that clients would reconnect.
+ * Returns how many milliseconds to pause after work that took `tookMs`. Only the CPU time of that work counts. On a
+ * busy machine, the elapsed time can be much longer, and would lead to pauses so long that clients would reconnect.
  */
 function pauseAfter(tookMs: number, before: NodeJS.CpuUsage): number {
   const { user, system } = process.cpuUsage(before);

@@ -1,4 +1,5 @@
-// Counts the jobs that match a dashboard's filter, so that the dashboard can announce new ones.
+// Counts the jobs that match a dashboard's search filter, so that the dashboard can tell the user when new jobs have
+// arrived.
 
 import { fromBinary } from "@bufbuild/protobuf";
 import { type SearchFilter, SearchJobsResponseSchema } from "@corvo/gen/corvo/v1/search_pb.js";
@@ -23,7 +24,10 @@ export class NewJobs {
     private readonly filter: SearchFilter,
   ) {}
 
-  /** Returns the count if it has changed. With `wait`, it first waits for a count that is in progress. */
+  /**
+   * Returns the number of matching jobs, or undefined if that number has not changed since the last call. If `wait` is
+   * true, it first waits for any running count query to finish.
+   */
   async next(call: Call, wait: boolean): Promise<Part | undefined> {
     const nowMs = this.deps.clock.monotonicMs();
     if (this.running === undefined && nowMs - this.startedMs >= everyMs) {

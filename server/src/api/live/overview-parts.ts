@@ -13,7 +13,10 @@ import { principalOf } from "../../auth/principal.js";
 
 const access = (method: DescMethod): Access => accessOf(method, restExtensions);
 
-/** Each part of the overview has the access rule of the method that returns the same data. */
+/**
+ * Maps each part of the overview page to the permission needed to see it. This is the permission of the RPC method that
+ * returns the same data.
+ */
 const needs = {
   cluster: access(ClusterService.method.getClusterStatus),
   queues: access(QueueService.method.listQueues),

@@ -1,4 +1,4 @@
-// The live topic for the dashboard's overview page.
+// Defines the data that live updates send to the dashboard's overview page.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { histogramBoundsMs } from "@corvo/engine";
@@ -14,12 +14,16 @@ import type { Part, Topic } from "./board.js";
 import type { LiveDeps } from "./deps.js";
 import { overviewPartsOf } from "./overview-parts.js";
 
-/** Today's spending is added up only this often, because a day can have many usage records. */
+/**
+ * Today's total cost is recomputed at most once in this many milliseconds, because a day can have many usage records to
+ * add up.
+ */
 const spentEveryMs = 10_000;
 const waitSpanMs = 120_000;
 
 /**
- * Returns the topic with the totals of all queues and the problems that need attention. It is refreshed once a second.
+ * Returns the live update topic for the overview page. It contains the totals across all queues and the list of alerts,
+ * and is refreshed once a second.
  */
 export function overviewTopic(deps: LiveDeps): Topic<Part> {
   let spent = { usd: 0, atMs: Number.NEGATIVE_INFINITY };
@@ -64,8 +68,8 @@ function totalsOf(queues: readonly QueueRow[]): MessageInitShape<typeof LiveTota
 }
 
 /**
- * Returns the median and the 95th percentile of recent waiting times. They come from a histogram, so each is the upper
- * bound of a bucket.
+ * Returns the median and the 95th percentile of how long jobs have recently waited to start, in milliseconds. Both
+ * values come from a histogram, so they are rounded up to a bucket boundary.
  */
 function waits(deps: LiveDeps, call: Call, nowMs: number): MessageInitShape<typeof LiveTotalsSchema> {
   const buckets = new Array<number>(histogramBoundsMs.length + 1).fill(0);

@@ -16,12 +16,12 @@ const topicsMax = 20;
 /** The maximum length of each list in the event filter. `ListEvents` has the same limit. */
 const eventFilterMax = 100;
 /**
- * The maximum size of a `Watch` request, which stays in memory while the stream is open. It has room for the IDs and a
- * filter.
+ * The maximum size of a `Watch` request, in bytes. The request stays in memory while the stream is open, so the limit
+ * is just large enough for the watched IDs and a filter.
  */
 const requestBytesMax = 64 * 1024;
 
-/** Returns the `Watch` and `Poll` methods. They share one hub, and therefore its cached rows. */
+/** Returns the handlers of `Watch` and `Poll`. Both use the same `LiveHub`, so they share its cached rows. */
 export function liveService(deps: LiveDeps): { watch: Route; poll: Pick<ServiceImpl<typeof LiveService>, "poll"> } {
   const hub = new LiveHub(deps);
   return {
@@ -75,8 +75,8 @@ function watchHandler(deps: LiveDeps, hub: LiveHub): ServerStreamHandler {
 }
 
 /**
- * Rejects a request whose lists are too long. `Poll` has no size limit of its own, and its lists are read without
- * yielding to other work.
+ * Rejects a request whose lists are too long. The limit on request size applies only to `Watch`, so without this check,
+ * processing the lists of a large `Poll` request could block the event loop.
  */
 function check({ topics, jobIds, bulkIds, events }: WatchRequest): void {
   const atMost = (field: string, list: readonly unknown[] = [], max: number): void => {

@@ -22,7 +22,7 @@ import { overviewTopic } from "./overview.js";
 const heldMax = 500;
 const errorGroupsMax = 500;
 
-/** Creates a tenant's board for a topic. Returns undefined if the topic is unknown. */
+/** Creates an empty cache (a `Board`) for the rows of a topic. Returns undefined if the topic is unknown. */
 export function boardOf(deps: LiveDeps, topic: LiveTopic): Board | undefined {
   const make = makers[topic as keyof typeof makers];
   return make && new Board(make(deps) as Topic<object>, deps.readTurns);
@@ -38,7 +38,8 @@ const makers = {
 };
 
 /**
- * Workers are read only this often, because that is slower than reading queues and their jobs change with every fetch.
+ * The list of workers is read at most once in this many milliseconds. It is slower to read than the list of queues, and
+ * it changes whenever a worker fetches a job.
  */
 const workersEveryMs = 1_000;
 

@@ -1,4 +1,4 @@
-// Sends a subscriber the changes of the jobs that it watches by ID.
+// Reports changes to the individual jobs that a dashboard has subscribed to by ID.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { JobSummarySchema } from "@corvo/gen/corvo/v1/search_pb.js";
@@ -16,7 +16,10 @@ interface ShownJob {
   id: string;
   seq: number;
   job: WatchedJob;
-  /** The subscriber has the job's state as of the event with this sequence number, or no state if it is -1. */
+  /**
+   * The value of `job.changedSeq`, an event sequence number, when the job was last sent to the subscriber. It is -1 if
+   * the job has not been sent yet.
+   */
   sentSeq: number;
   /** This is true once the subscriber has been told that the job does not exist. */
   isGone: boolean;

@@ -20,9 +20,9 @@ import type { JobChanges } from "./job-changes.js";
 import { NewJobs } from "./new-jobs.js";
 import { WatchedJobs } from "./watched-jobs.js";
 
-/** The longest time between two responses. An empty response serves as a keepalive. */
+/** If nothing has changed for this many milliseconds, the subscriber gets an empty response as a keepalive. */
 const keepaliveMs = 5_000;
-/** A state that is larger than this is split into several responses. */
+/** An update that is larger than this many bytes is split into several responses. */
 const responseBytesMax = 128 * 1024;
 
 const access = (method: DescMethod): Access => accessOf(method, restExtensions);
@@ -30,13 +30,16 @@ const jobsAccess = access(SearchService.method.searchJobs);
 const bulkAccess = access(BulkService.method.getBulkTask);
 const eventsAccess = access(WorkerService.method.subscribe);
 
-/** What a watcher needs from the hub. */
+/** The cached data that `LiveHub` passes to a `Watcher`, which builds a subscriber's next response from it. */
 export interface Sources {
-  /** The boards of the caller's tenant, by topic. */
+  /** Maps each subscribed topic to its cached rows. Callers who may see the same data share these caches. */
   boards: ReadonlyMap<number, Board>;
-  /** Identifies what the caller may see. If it changes, the whole state is sent again. */
+  /**
+   * A key that is equal for callers who may see the same data. If a subscriber's key changes, the subscriber is sent
+   * the whole state again.
+   */
   tenant: string;
-  /** The log index that the boards reflect. */
+  /** The cached rows in `boards` include all changes up to this Raft log index. */
   index: number;
 }
 
@@ -44,7 +47,7 @@ export interface Sources {
 export class Watcher {
   /** The monotonic time at which the hub began the current response, or 0 if no response is in progress. */
   busySinceMs = 0;
-  /** For each topic, the version of the board that the subscriber has been sent. */
+  /** For each topic, the version of the cached rows that was last sent to the subscriber. */
   private readonly versions = new Map<number, number>();
   private readonly jobs: WatchedJobs;
   private readonly events: EventTail | undefined;
@@ -76,8 +79,9 @@ export class Watcher {
   }
 
   /**
-   * Returns the next encoded responses, or an empty list if nothing has changed. A poll sets `whole` to wait for every
-   * part and get a single response. Throws if the caller may not read something that it watches.
+   * Returns the subscriber's next encoded responses, or an empty list if there is nothing to send. If `whole` is true,
+   * as it is for `Poll`, the method also waits for the count of new jobs and returns everything in a single response.
+   * Throws if the caller lacks permission for any of the watched data.
    */
   async next({ boards, tenant, index }: Sources, whole = false): Promise<Uint8Array[]> {
     this.checkAccess(boards);
@@ -101,7 +105,10 @@ export class Watcher {
     return inResponses(head, isRestart, parts, whole ? Number.POSITIVE_INFINITY : responseBytesMax);
   }
 
-  /** Checks before each response that the caller may read the same data through the ordinary methods. */
+  /**
+   * Throws unless the caller has permission to read all of the watched data through the regular API methods. This check
+   * runs before every response.
+   */
   private checkAccess(boards: ReadonlyMap<number, Board>): void {
     const who = principalOf(this.call);
     if (who === undefined) return;
@@ -150,7 +157,10 @@ function leaderOf({ membership, replica, options }: LiveDeps): string {
   return replica.serving || replica.frozen ? options.nodeId : "";
 }
 
-/** Joins parts into as few responses as `bytesMax` allows. */
+/**
+ * Concatenates encoded updates into responses, and starts a new response whenever the updates would exceed `bytesMax`.
+ * Every response begins with the fields in `head`.
+ */
 function inResponses(head: Part, whole: boolean, parts: readonly Uint8Array[], bytesMax: number): Uint8Array[] {
   const responses: Uint8Array[] = [];
   let open = [encodePart({ ...head, whole })];

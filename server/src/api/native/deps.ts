@@ -1,4 +1,5 @@
-// Declares what the hot methods, which run once for every job, need in addition to `RpcDeps`.
+// Declares the dependencies of the performance-critical RPC methods, such as `Enqueue`, `Fetch` and `Ack`, which are
+// called for every job.
 
 import type { EventHub } from "../../features/events/event-hub.js";
 import type { LeaseWatches } from "../../features/workers/lease-watches.js";
@@ -10,6 +11,6 @@ export interface NativeDeps extends WorkerServiceDeps {
   readonly events: EventHub;
   readonly leaseWatches: LeaseWatches;
   readonly queueSets: QueueSets;
-  /** Counts the lifecycle streams of all shards. */
+  /** Counters for the metrics of `StreamLifecycle` streams. All shards share the same counters. */
   readonly streams: StreamCounters;
 }

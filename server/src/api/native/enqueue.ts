@@ -1,5 +1,5 @@
-// Handles Enqueue and EnqueueBatch on the bytes of their messages, and adds the job objects that some REST clients
-// expect in the response.
+// Handles `Enqueue` and `EnqueueBatch` directly on the encoded protobuf bytes, without creating message objects. It
+// also adds the job objects that some REST clients expect in the response.
 
 import { beginMessage, endMessage, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import {
@@ -20,8 +20,8 @@ const responseReader = new EnqueueResponseReader();
 const w = new Writer(1024);
 
 /**
- * Returns the handler of `Enqueue`. Some REST clients expect a job object, which only responses to `POST /enqueue`
- * contain.
+ * Returns the handler of `Enqueue`. If the request came through the REST route `POST /enqueue`, the response also
+ * includes a job object, because clients of that route expect it.
  */
 export function enqueueHandler(deps: NativeDeps): UnaryHandler {
   return commandHandler(deps, commandRule(Verb.ENQUEUE), (response, call, request) =>
@@ -54,8 +54,8 @@ function withJob(response: Uint8Array, request: Uint8Array): Uint8Array {
 const reader = new EnqueueBatchResponseReader();
 
 /**
- * Returns the handler of `EnqueueBatch`. Clients that send a batch to `POST /enqueue` expect job objects, so only those
- * responses contain them.
+ * Returns the handler of `EnqueueBatch`. If the request came through the REST route `POST /enqueue`, the response also
+ * includes an object for each job, because clients of that route expect them.
  */
 export function enqueueBatchHandler(deps: NativeDeps): UnaryHandler {
   return commandHandler(deps, commandRule(Verb.ENQUEUE_BATCH), (response, call) =>

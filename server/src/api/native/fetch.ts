@@ -18,13 +18,16 @@ type FetchDeps = RpcDeps & Pick<NativeDeps, "workerCommands">;
 /** The fields of a fetch request that the server needs in order to wait for jobs. */
 export interface FetchQuery {
   queues: string[];
-  /** A fetch with a pattern names no queues, and takes them from `selection`. */
+  /**
+   * A wildcard pattern for the queues to fetch from. If it is set, `queues` is empty and `selection` provides the
+   * matching queues.
+   */
   pattern?: string;
   selection?: QueueSelection;
   leaseSeconds: number;
   /**
-   * This is true if the worker has no free slot and only prefetches. Such a fetch does not wait, so that it cannot take
-   * a job from an idle worker.
+   * This is true if the worker is fully busy and is only prefetching jobs for later. Such a fetch does not wait for new
+   * jobs, because those should go to idle workers.
    */
   isOnlyAhead?: boolean;
   workerId: string;
@@ -32,9 +35,9 @@ export interface FetchQuery {
 }
 
 /**
- * Returns the handler of Fetch or FetchBatch. It waits for a job as long as the lease would last, which is 30 s by
- * default and at most 60 s. A poll of 30 s returns half a second early, because Corvo 0.3 clients give up after exactly
- * 30 s.
+ * Returns the handler of `Fetch` or `FetchBatch`. If no job is available, the request waits for as long as the lease
+ * duration that it asks for: 30 s by default, and at most 60 s. A wait of 30 s ends half a second early, because Corvo
+ * 0.3 clients time out after exactly 30 s.
  */
 export function fetchHandler(
   deps: FetchDeps & Pick<NativeDeps, "queueSets" | "workers">,
@@ -61,8 +64,8 @@ export function fetchHandler(
 }
 
 /**
- * Executes a fetch, and waits for a job. Resolves with the engine's response, or undefined if there is no job in time. If
- * the caller disconnects, the wait ends and nothing is fetched.
+ * Fetches jobs, waiting up to `forMs` milliseconds for a job to become available. Resolves with the engine's response,
+ * or with undefined if no job arrives in time. If the caller disconnects while it waits, no job is fetched.
  */
 export function fetchJobs(
   deps: FetchDeps,
@@ -100,7 +103,8 @@ export function fetchJobs(
       over = true;
       if (waiting?.cancel()) deps.guard.watched.later(() => fail(why));
     };
-    // No event announces that a key or a session has expired, so access is checked before a waiting fetch takes a job.
+    // The server is not notified when an API key or a session expires, so we check the caller's access again just
+    // before a waiting fetch takes a job.
     const beforeWake = (): void => {
       const lost = lostAccess();
       if (lost !== undefined) end(lost);
@@ -125,7 +129,8 @@ export function fetchJobs(
           return reject(tooMany);
         }
         call.onAbort(() => stop?.());
-        // A stream needs no watch here, because the whole stream ends when its caller loses access.
+        // Only unary calls need to be watched for a loss of access here. A stream is closed as a whole when its caller
+        // loses access.
         if (who && isUnary) unwatch = deps.guard.watch(who, deps.guard.ruleOf(call), end);
         awake = deps.workerCommands.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
           over = true;
@@ -144,7 +149,8 @@ export function fetchJobs(
       none: () => onResponse(undefined),
       beforeWake,
     };
-    // A codeQ claim calls this function several times, so its caller may have lost access in between.
+    // A claim request in the codeQ-compatible API calls `fetchJobs` several times, and the client may have lost access
+    // since the previous call.
     const lost = lostAccess();
     if (lost === undefined)
       deps.replica.fetch(command, selection && command === asked ? selection : queues, forMs, reply, onWaiting);

@@ -1,5 +1,6 @@
-// Validates one frame of a lifecycle stream and builds its response. Invalid items are removed before the frame reaches
-// the log, and their errors are merged into the engine's response at the right positions.
+// Validates one frame (a request message on a `StreamLifecycle` stream) and builds its response. Invalid acks and jobs
+// are removed before the frame is written to the Raft log. Their errors are then inserted into the engine's response,
+// so that the results are in the same order as the request's items.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -29,20 +30,34 @@ const reader = new LifecycleStreamResponseReader();
 export class FrameReport {
   /** The error if the bytes are not a valid frame. */
   readonly refusal: Refusal | undefined;
-  /** The part of the frame that goes into the log, without the rejected items. */
+  /**
+   * The encoded frame that is written to the Raft log. Acks and new jobs that were rejected have been removed from it.
+   */
   readonly body: Uint8Array;
   /** The first error of the frame, or an empty string if there is none. */
   error: string;
-  /** The hash of `body`, by which the engine recognizes a retry. Only frames with a retry ID have it. */
+  /**
+   * The hash of `body`, which the engine uses to recognize a retried frame. It is undefined if the frame has no retry
+   * ID.
+   */
   readonly requestHash: Uint8Array | undefined;
   readonly waitMs: number;
-  /** How many jobs the worker can start at once, if the frame says so. */
+  /** The number of jobs that the worker could start immediately, or undefined if the frame does not report it. */
   readonly freeSlots: number | undefined;
-  /** The lease revision that the worker knows, if the frame only waits for the worker to lose a lease. */
+  /**
+   * This is set if the frame is a long poll that waits until the worker loses a lease. The value is the last revision
+   * of its leases that the worker has seen.
+   */
   readonly watchedRevision: number | undefined;
-  /** This is true if the client can safely send the frame again, as our SDKs do. */
+  /**
+   * This is true if the frame has a retry ID, which lets the client resend the frame without executing it twice. Our
+   * SDKs set a retry ID.
+   */
   readonly hasRetryId: boolean;
-  /** The reason why the new jobs were removed from the frame, if they were. */
+  /**
+   * The error, such as a rate limit, for which all new jobs were removed from the frame. It is undefined if the frame
+   * was allowed to enqueue jobs.
+   */
   readonly jobsRejected: Refusal | undefined;
   private readonly faults: FrameFaults | undefined;
   readonly fetchOnly: boolean;
@@ -119,7 +134,10 @@ export class FrameReport {
     return names;
   }
 
-  /** The queue set to fetch from, or its ID. It is an empty string if the frame names its queues. */
+  /**
+   * The queue set (a list of queue names and patterns) that the frame fetches from. The frame can contain either the
+   * set itself or its ID. The value is an empty string if the frame lists its queues directly.
+   */
   get queueSet(): QueueSet | string {
     const { frame } = this.check;
     if (frame.queuesCount > 0) return "";
@@ -147,7 +165,10 @@ export class FrameReport {
     );
   }
 
-  /** Returns the frame without its fetch, for a worker that may not fetch. */
+  /**
+   * Returns the encoded frame with `fetchCount` set to 0, so that it leases no jobs. This is used when an operator has
+   * told the worker to stop fetching.
+   */
   withoutFetch(): Uint8Array {
     const message = fromBinary(LifecycleStreamRequestSchema, this.body);
     message.fetchCount = 0;
@@ -155,9 +176,9 @@ export class FrameReport {
   }
 
   /**
-   * Reports whether a frame that leased no jobs asked for some, and neither acknowledged nor added any. Such a response
-   * is delayed, so that the client does not poll in a tight loop. A worker that reports its free slots is exempt,
-   * because it waits for jobs in a separate frame.
+   * Reports whether the frame tried to fetch jobs but neither acknowledged nor enqueued any. Call this only if no jobs
+   * were leased. The server delays its response to such an idle frame, so that the client does not poll in a tight
+   * loop. A worker that reports `freeSlots` is never considered idle, because it waits for jobs in a separate frame.
    */
   isIdle(response: Uint8Array): boolean {
     return (
@@ -169,8 +190,8 @@ export class FrameReport {
   }
 
   /**
-   * Returns the engine's response, if there is one, with the validation results inserted at their positions. It may
-   * return `bytes` itself.
+   * Builds the frame's response by inserting the validation errors into `bytes`, the engine's response. `bytes` is
+   * undefined if the engine returned nothing. If there are no validation errors, `bytes` is returned without a copy.
    */
   response(bytes: Uint8Array | undefined): Uint8Array {
     const plain = this.error === "" && this.rejectedAcks.length === 0 && this.rejectedEnqueues.length === 0;
@@ -209,8 +230,8 @@ export class FrameReport {
   }
 
   /**
-   * Returns the response for a frame that the replica or the engine rejected as a whole. Nothing was executed and the
-   * client sends the frame again, so not even the invalid items get an outcome.
+   * Returns the response for a frame that was rejected as a whole. Nothing was executed, and the client will resend the
+   * entire frame, so the response has no results for individual acks or jobs, not even for the invalid ones.
    */
   rejectionResponse(refusal: Refusal): Uint8Array {
     const what = this.fetches ? "fetch" : this.enqueues + this.rejectedJobs > 0 ? "enqueue" : "ack";
@@ -226,8 +247,8 @@ function frameError({ code, message, reason, field, retryAfterMs }: Refusal): Fr
 }
 
 /**
- * Merges the items that validation removed, at their original `positions`, with the outcomes and errors of the executed
- * items.
+ * Returns the outcomes and errors of all items in request order, by merging the executed items with the items that
+ * failed validation. `positions` holds the indexes that the invalid items had in the request.
  */
 function withInvalid<Outcome>(
   executed: Outcome[],
@@ -252,7 +273,10 @@ function withInvalid<Outcome>(
   return [outcomes, errors];
 }
 
-/** Returns the position of an error's part in the order in which a frame is processed: acks, fetch, enqueues. */
+/**
+ * Returns the stage of frame processing that an error message comes from: 0 for acks, 1 for the fetch, 2 for enqueues,
+ * or -1 if the message names no stage.
+ */
 function partOf(error: string): number {
   return ["ack", "fetch", "enqueue"].indexOf(/^(?:OVERLOADED: )?(\w+):/.exec(error)?.[1] ?? "");
 }

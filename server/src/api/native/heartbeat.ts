@@ -1,5 +1,6 @@
-// Handles Heartbeat. Renewing the leases is a command in the log. What the worker reports about itself stays in this
-// node's memory, and the response carries any command that an operator has for the worker.
+// Handles `Heartbeat`. Lease renewals go through the Raft log, while the details that a worker reports about itself are
+// kept only in this node's memory. If an operator has told the worker to quiet down or stop, the response passes that
+// command on.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -62,11 +63,11 @@ function withCommand(response: Uint8Array, command: string): Uint8Array {
 }
 
 /**
- * Handles a worker's last heartbeat. It removes the worker from the list, and clears any operator's command for it, so
- * that the next worker with this ID may fetch.
+ * Handles the last heartbeat of a worker that is shutting down. It removes the worker from the worker list and clears
+ * any quiet or stop command for it, so that the next worker with the same ID can fetch jobs.
  *
- * A command names only a worker ID, which any key can report, so a key with a queue scope may not clear it. The worker
- * then stays in the list, where operators can see the command.
+ * An API key that is restricted to certain queues may not clear such a command, because any key can claim any worker
+ * ID. In that case, the worker stays in the list, so that operators can still see the command.
  */
 async function leave(deps: NativeDeps, table: WorkerRegistry, call: Call, facts: WorkerFacts): Promise<void> {
   const { workerId: id, hostname, queues } = facts;

@@ -31,7 +31,10 @@ import type { NativeDeps } from "./deps.js";
 import { FrameReport, withoutQueueSet, withQueueSetId } from "./frame-report.js";
 import { Slots } from "./slots.js";
 
-/** Each consecutive frame with an error, called a strike, delays the stream's next frame by this much more. */
+/**
+ * A stream that keeps sending frames with errors is slowed down. Each consecutive error, called a strike, adds this
+ * many milliseconds to the delay before the next frame is processed.
+ */
 const strikeMs = 5;
 const strikesDelayMsMax = 500;
 const notServing = refuse("NOT_LEADER", "This node is not the leader. Try again.", { retryAfterMs: 100 });
@@ -42,7 +45,8 @@ export function lifecycleHandler(context: NativeDeps, counters: StreamCounters):
   const slots = new Slots(context.options.framesInFlightMax, counters);
   const enter = (call: Call): (() => void) | undefined => {
     try {
-      // A single frame in a POST is what clients fall back to when there is no room for a stream.
+      // When the limit on open streams is reached, clients fall back to sending each frame in its own POST request.
+      // Those requests must therefore not count towards that limit.
       if (isSingleExchange(call.header("content-type"))) return undefined;
       return context.open.lifecycleStreams?.enter(call);
     } catch (refusal) {
@@ -69,7 +73,8 @@ export function lifecycleHandler(context: NativeDeps, counters: StreamCounters):
 }
 
 /**
- * Ends a stream and tells its client to continue at the leader. `requestId` identifies the frame that was not executed.
+ * Ends a stream with a `NOT_LEADER` response, which tells the client to reconnect to the leader. `requestId` identifies
+ * the frame that was not executed.
  */
 function endWithLeader({ leader }: Cluster, out: MessageSink, requestId = 0n): void {
   const leaderAddr = leader?.clientUrl ?? "";
@@ -83,8 +88,8 @@ function endWithLeader({ leader }: Cluster, out: MessageSink, requestId = 0n): v
 }
 
 /**
- * A frame's command and the details of its fetch. `wanted` has the queues that the worker asked for, and `queues` has
- * those that it may fetch from.
+ * Holds the Raft command for one frame, and the details that are needed to fetch jobs for it. `wanted` lists the queues
+ * that the worker asked for, and `queues` lists the queues that the worker is allowed to fetch from.
  */
 interface LifecycleQuery {
   command: Command;
@@ -97,7 +102,7 @@ interface LifecycleQuery {
   mayFetch?: boolean;
 }
 
-/** Receives the outcome of a frame that only fetches. */
+/** Receives the outcome of a frame that fetches jobs and contains no acks or new jobs. */
 interface FetchReply {
   /** Called with the engine's response when jobs were leased. */
   granted(bytes: Uint8Array): void;
@@ -118,7 +123,10 @@ class LifecycleStream implements BidiStream {
   private holdsSlot = false;
   /** While a frame is waiting, this function ends the wait and sends the frame's response. */
   private stopSleeping: (() => void) | undefined;
-  /** The stream's trace context, which applies to new jobs that have none of their own. */
+  /**
+   * The stream's `traceparent` header. Jobs that are enqueued on this stream inherit it unless they have their own
+   * trace context.
+   */
   private readonly traceparent: string | undefined;
   private readonly contexts: Pick<Reads, "traceparentOfLive"> = {
     traceparentOfLive: (id) => readsOf(this.context, this.call).traceparentOfLive(id),
@@ -130,7 +138,7 @@ class LifecycleStream implements BidiStream {
     private readonly slots: Slots,
     private readonly call: Call,
     private readonly out: MessageSink,
-    /** Releases the call's place in the limit on open streams or waiting fetches. */
+    /** Stops counting this call towards the limit on open streams or the limit on waiting fetches. */
     private leave: (() => void) | undefined,
   ) {
     this.traceparent = traceparentOf(call);
@@ -155,7 +163,10 @@ class LifecycleStream implements BidiStream {
     this.stopSleeping?.();
   }
 
-  /** Returns how long to delay this frame. Frames are spaced out to `framesPerSecondMax`, and strikes add a delay. */
+  /**
+   * Returns how many milliseconds to delay the current frame. The delay keeps the stream below `framesPerSecondMax`,
+   * and grows with each consecutive frame that had an error.
+   */
   private paceMs(): number {
     const nowMs = this.context.clock.monotonicMs();
     const spacingMs = this.context.options.framesPerSecondMax > 0 ? 1000 / this.context.options.framesPerSecondMax : 0;
@@ -185,7 +196,8 @@ class LifecycleStream implements BidiStream {
     try {
       if (!report.hasWork && report.jobsRejected && this.rejectsWholeFrame(report, report.jobsRejected))
         return await this.respond(report, report.rejectionResponse(report.jobsRejected));
-      // An earlier copy of the frame may have added these jobs under other limits.
+      // This frame may be a retry, and its jobs may have been accepted the first time, when the limits were different.
+      // In that case, we must not report the individual jobs as rejected.
       if (!report.hasWork && report.hasInvalidJobs && this.wasExecuted(report))
         return await this.respond(report, report.rejectionResponse(requestIdReused()));
       if (report.watchedRevision !== undefined) return await this.watchLeases(report, report.watchedRevision);
@@ -195,22 +207,23 @@ class LifecycleStream implements BidiStream {
       if (turn) await turn;
       this.holdsSlot = true;
       if (this.call.aborted) return;
-      // The caller was checked when the frame arrived, but may have lost access while the frame waited. Not every loss
-      // of access ends a stream at once.
+      // The caller was authorized when the frame arrived, but may have lost access while the frame waited. We check
+      // again, because a loss of access does not always close the stream immediately.
       if (wasDelayed || turn || json instanceof Promise) this.context.guard.checkUnchanged(this.call);
       await (report.fetches && !hasRoomForResponse(this.call.principal) ? this.putOff(report) : this.work(report));
     } finally {
       this.releaseSlot();
-      // The transport stops counting the frame's memory here, so the stream must drop its references to the frame.
+      // From here on, the frame no longer counts towards the transport's memory budget. Drop all references to the
+      // frame, so that its memory can be freed.
       this.check.forget();
       this.stopSleeping = undefined;
     }
   }
 
   /**
-   * Reports whether a frame whose new jobs were rejected must be rejected as a whole. An error for a single job
-   * promises that no copy of the frame has added it, so the client may send it in a new frame. That promise cannot be
-   * made if an earlier copy has been executed or may still be on its way.
+   * Reports whether to reject a whole frame, instead of returning an error for each of its new jobs. An error for an
+   * individual job guarantees that the job was not enqueued, so the client may send it again in a new frame. We cannot
+   * guarantee that if an earlier attempt of the same frame has been executed or may still be in flight.
    */
   private rejectsWholeFrame(report: FrameReport, { reason, retryAfterMs }: Refusal): boolean {
     if (!report.hasRetryId) return reason === "RATE_LIMITED";
@@ -223,13 +236,19 @@ class LifecycleStream implements BidiStream {
     return hasRetryId && engine.remembers(Verb.LIFECYCLE, callerOf(this.call).namespace, body);
   }
 
-  /** Counts a frame in its own POST request as a waiting fetch, because such a request is not counted as a stream. */
+  /**
+   * If the frame arrived in its own POST request, counts it towards the limit on waiting fetches. The limit on open
+   * streams does not cover such requests.
+   */
   private countLongPoll(): void {
     if (!this.isClosed && isSingleExchange(this.call.header("content-type")))
       this.leave = this.context.open.waitingFetches.enter(this.call);
   }
 
-  /** Responds when the frame's worker has lost a lease, or when the frame has waited for long enough. */
+  /**
+   * Handles a long poll for lost leases. It responds as soon as the worker has lost a lease, or when the frame's wait
+   * time is over. `known` is the last revision of its leases that the worker has seen.
+   */
   private async watchLeases(report: FrameReport, known: number): Promise<void> {
     if (this.isClosed) return;
     this.countLongPoll();
@@ -251,17 +270,20 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Sends the response of a frame. Copies `bytes` before it returns. Returns a promise if the stream has to wait.
+   * Sends a frame's response. `bytes` is copied, so the caller may reuse the buffer immediately. If the client is
+   * reading slowly, this returns a promise that resolves when more can be sent.
    */
   private respond(report: FrameReport, bytes: Uint8Array): void | Promise<void> {
-    // Frames with a retry ID merge the calls of many callers, who must not be slowed down by each other's mistakes.
+    // Errors slow a stream down, except in frames with a retry ID. The SDKs batch many unrelated calls into such
+    // frames, and one invalid call must not delay the others.
     const isStrike = report.error !== "" && !report.error.startsWith("OVERLOADED:") && !report.hasRetryId;
     this.strikes = isStrike ? this.strikes + 1 : 0;
     if (!this.isClosed) return this.out.send(bytes);
   }
 
   /**
-   * Rejects a frame without executing any of it, because there is no room for its response. The client sends it again.
+   * Rejects a frame without executing it, because too many of the caller's large responses are still waiting to be
+   * sent. The client will resend the frame.
    */
   private putOff(report: FrameReport): void | Promise<void> {
     this.counters.overloaded++;
@@ -270,8 +292,8 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Frees the frame's slot. This also happens when a frame starts to wait, so that waiting fetches do not block other
-   * frames.
+   * Stops counting the current frame towards the limit on frames in flight. This is also called when a fetch starts to
+   * wait for jobs, so that long polls do not block other frames.
    */
   private releaseSlot(): void {
     if (!this.holdsSlot) return;
@@ -280,7 +302,8 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Returns a frame's command and the details of its fetch. If the worker may not fetch, the command leases no jobs.
+   * Builds the Raft command for a frame, together with the details that are needed to fetch jobs. If an operator has
+   * told the worker to stop fetching, the command is changed so that it leases no jobs.
    */
   private allowed(report: FrameReport): LifecycleQuery {
     const command = toCommand(this.context, this.call, Verb.LIFECYCLE, report.body, report);
@@ -307,7 +330,9 @@ class LifecycleStream implements BidiStream {
     return context.queueSets.add(callerOf(call), { selectors, strict: queueSet.strict });
   }
 
-  /** Submits a frame that does not wait for jobs. */
+  /**
+   * Submits a frame's command to the Raft log. Unlike `fetch`, this method does not wait for jobs to become available.
+   */
   private submit({ command, set, mayFetch }: LifecycleQuery, reply: Reply): void {
     const { replica, nowMs } = this.context;
     if (!set || !mayFetch) return replica.submit(command, reply);
@@ -316,8 +341,8 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Submits a frame that only fetches, and lets it wait for jobs. The wait also ends if the operator's command for the
-   * worker changes.
+   * Submits a frame that only fetches jobs, and waits up to `waitMs` milliseconds for a job. The wait ends early if an
+   * operator tells the worker to quiet down, stop or resume.
    */
   private fetch(
     report: FrameReport,
@@ -350,8 +375,9 @@ class LifecycleStream implements BidiStream {
     const onWaiting = (started: WaitingFetch): void => {
       waiting = started;
       this.releaseSlot();
-      // V8 allocates a function literal in the old generation if it is assigned directly to a property, which would
-      // keep the request alive.
+      // The function is assigned to a local variable first. If it were assigned directly to the property, V8 would
+      // allocate it in the old generation, where it would keep the request in memory until the next full garbage
+      // collection.
       const stopSleeping = (): void => {
         started.cancel();
         none();
@@ -366,8 +392,8 @@ class LifecycleStream implements BidiStream {
       if (over || this.isClosed) this.stopSleeping();
     };
     const { guard, replica } = this.context;
-    // No event announces that a key has expired, so access is checked before a waiting fetch takes a job. The stream
-    // itself ends with its next frame, or within a second.
+    // The server is not notified when an API key expires, so we check the caller's access again just before a waiting
+    // fetch takes a job. If the key has expired, the stream is closed on its next frame or within a second.
     const beforeWake = (): void => {
       const who = principalOf(this.call);
       if (who && guard.denial(who, guard.ruleOf(this.call))) stopWaiting();
@@ -395,7 +421,8 @@ class LifecycleStream implements BidiStream {
       if (this.check.frame.hasQueueSet) query.command = { ...query.command, body: withoutQueueSet(query.command.body) };
       const resolve = (bytes: Uint8Array): void => {
         const sent = this.respond(report, query.set?.id ? withQueueSetId(bytes, query.set.id) : bytes);
-        // The slot is freed at once, so that a worker that does not read its responses cannot hold up other workers.
+        // Stop counting the frame as in flight without waiting for the response to be sent. Otherwise, a worker that
+        // does not read its responses could block other workers.
         this.releaseSlot();
         done(sent);
       };
@@ -404,7 +431,7 @@ class LifecycleStream implements BidiStream {
         const { cluster } = this.context;
         if (refusal.reason === "NOT_LEADER" && cluster?.hasPeers) {
           endWithLeader(cluster, this.out, report.requestId);
-          // The transport does not call back when a stream ends without an error, so the stream cleans up here.
+          // The transport does not notify us when we end a stream without an error, so we have to clean up here.
           this.stopSleeping = undefined;
           this.closed();
           return done();
@@ -433,8 +460,8 @@ class LifecycleStream implements BidiStream {
           reject: rejected,
           idle,
         });
-      // These jobs may now be stored, so revoking the key must not fail the call. The client would conclude that they
-      // were rejected.
+      // From here on, the frame's jobs may get stored, so the call must finish even if its API key is revoked. An error
+      // would make the client believe that the jobs were not enqueued.
       if (report.adds && isSingleExchange(this.call.header("content-type")))
         this.context.guard.finishing.add(this.call);
       this.submit(query, {
@@ -444,8 +471,8 @@ class LifecycleStream implements BidiStream {
           const response = report.response(bytes).slice();
           idle();
           this.releaseSlot();
-          // The acks of this frame are done, so its response must not wait long. A job that arrives now belongs to the
-          // next frame.
+          // Delay the response only briefly, because the client may be waiting for the results of this frame's acks. A
+          // job that arrives during the delay is left for the next frame to fetch.
           const { clock, options } = this.context;
           const cancelTimer = clock.after(Math.min(idleMs, options.idleFetchSleepMs), () => resolve(response));
           this.stopSleeping = () => {
@@ -466,9 +493,10 @@ const rejectedBefore = refuse(
 );
 
 /**
- * Returns the reason why a valid frame must be executed without its new jobs, if there is one. The jobs need what a
- * single enqueue needs: the permission, room in the caller's rate limit, and room in memory and on disk. A retried
- * frame is treated as it was the first time, so that it gets its first response.
+ * Returns the error that prevents a valid frame from enqueuing its jobs, or undefined if the jobs are allowed. The
+ * checks are the same as for `Enqueue`: permission, the caller's rate limit, and free memory and disk space. If the
+ * frame is a retry, its jobs are accepted or rejected as they were the first time, so that the client gets the original
+ * response.
  */
 function rejectsJobsOf(deps: NativeDeps, call: Call, frame: Uint8Array, jobs: number): Refusal | undefined {
   const denied = enqueueDenial(deps, call);

@@ -1,5 +1,5 @@
-// Lists the handlers of the hot methods, which run once for every job. They read and write the bytes of messages and
-// create no message objects.
+// Lists the handlers of the performance-critical RPC methods, which are called for every job. For speed, these handlers
+// work directly on encoded protobuf bytes instead of creating message objects.
 import { FetchBatchRequestReader, FetchRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import type { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type ClientVerb, commandRule, Verb } from "@corvo/protocol";

@@ -1,10 +1,13 @@
-// Limits how many lifecycle frames are processed at the same time, and shares that limit fairly between namespaces.
+// Limits how many `StreamLifecycle` request messages (frames) are processed at the same time, and shares that limit
+// fairly between namespaces.
 import { FairQueue } from "@corvo/protocol";
 
 /**
- * Gives each frame a slot while it is processed. When all slots are taken, frames wait and their namespaces take turns.
- * A frame can hold its slot for a long time, for example while it reads the archive. Each namespace can therefore use
- * 1/32 of `max` even when other namespaces hold all the slots.
+ * A semaphore that limits how many frames are processed at once. When all `max` slots are taken, frames wait, and freed
+ * slots go to the waiting namespaces in turn.
+ *
+ * A frame can hold its slot for a long time, for example while it reads from disk. So that slow frames cannot block
+ * other namespaces, each namespace may always use `max / 32` slots, even if that exceeds the total limit.
  */
 export class Slots {
   private readonly waiting = new FairQueue<{ namespace: string; start: () => void }>();

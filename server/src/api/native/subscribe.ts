@@ -13,12 +13,15 @@ import type { NativeDeps } from "./deps.js";
 const keepalive = toBinary(SubscribeEventSchema, create(SubscribeEventSchema));
 
 /**
- * The maximum size of a filter, which stays in memory while the stream is open. It matches what fits in an event
- * stream's URL.
+ * The maximum size of an event filter, in bytes. It is limited because the filter stays in memory while the stream is
+ * open. A filter of about the same size fits in the URL of the HTTP event stream.
  */
 const filterBytesMax = 32 * 1024;
 
-/** Returns the handler of Subscribe. A client that reads too slowly gets a `gap` once its events are no longer kept. */
+/**
+ * Returns the handler of `Subscribe`. If a client reads so slowly that events are discarded before it receives them, it
+ * gets a `gap` event in their place.
+ */
 export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
   return {
     kind: "server_stream",
@@ -72,7 +75,8 @@ export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
 }
 
 /**
- * Sends messages that are already in envelopes. They are unpacked only if the protocol cannot send envelopes directly.
+ * Sends a buffer of messages that each already have their envelope (the length prefix used in RPC streams). If the
+ * client's protocol cannot send the buffer as it is, the messages are unwrapped and sent one by one.
  */
 function sendAll(out: MessageSink, envelopes: Buffer): void | Promise<void> {
   if (out.sendEnvelopes !== undefined) return out.sendEnvelopes(envelopes, 1);

@@ -34,7 +34,10 @@ const update = new StepUpdateReader();
 const write = new StepWriteReader();
 const response = new WriteStepsResponseReader();
 
-/** A part is one update as a request of its own, or the reason why that update is rejected. */
+/**
+ * One job's update from a `WriteSteps` request. It is either a validated request that contains only that update, or the
+ * error with which the update was rejected.
+ */
 type Part = ValidRequest | Refusal;
 
 export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
@@ -45,7 +48,9 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
       if (isRefusal(whole) && !isAboutOneUpdate(whole, bytes)) throw toRpcError(whole);
       const checked = isRefusal(whole) ? split(deps, call, bytes) : [whole];
       const parents = checked.flatMap(parentsOfChildren);
-      // A new child must not get ahead of those that its retried parent continues, because they may share a sequence.
+      // When a parent job is retried, its earlier child jobs are put back into their queues. Wait for that before
+      // adding new children, because the old and new children may belong to the same sequence and must then run in
+      // order.
       if (parents.length > 0 && deps.replica.engine.hasCallsToContinue)
         for (const id of new Set(parents)) await deps.replica.whenContinued(id);
       const children = parents.length;
@@ -60,7 +65,8 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
       if (dryRun && error !== undefined) throw toRpcError(error);
       const accepted = parts.flatMap((part) => (isRefusal(part) ? [] : [part.body]));
       if (accepted.length === 0) return mergeResults(parts, new Uint8Array(0));
-      // The first validation may have stopped before it could check the limits of the whole request.
+      // Validate the accepted updates again as one request. The first validation may have stopped at an invalid update
+      // before it checked the limits that apply to the request as a whole.
       const rest = validate(deps, call, rule, Buffer.concat(accepted));
       if (isRefusal(rest)) throw toRpcError(rest);
       const results = await submit(deps, call, { ...rest, dryRun });
@@ -80,8 +86,8 @@ function submit(deps: RpcDeps, call: Call, valid: ValidRequest): Promise<Uint8Ar
 }
 
 /**
- * Reports whether a validation error concerns a single update, so that the others can still be executed. That includes
- * invalid UTF-8, although its error names no field.
+ * Reports whether a validation error concerns a single update, so that the request's other updates can still be
+ * executed. Invalid UTF-8 inside an update counts as such an error, even though the error does not name a field.
  */
 function isAboutOneUpdate({ field, reason }: Refusal, bytes: Uint8Array): boolean {
   if (reason !== "INVALID_MESSAGE") return field?.startsWith("updates[") === true;
@@ -104,7 +110,10 @@ function split(deps: RpcDeps, call: Call, bytes: Uint8Array): Part[] {
   });
 }
 
-/** Returns the parent's ID for each child that a part would add. */
+/**
+ * Returns one entry for each child job that the updates in `part` would enqueue. Each entry is the job ID of that
+ * child's parent.
+ */
 function parentsOfChildren(part: Part): string[] {
   if (isRefusal(part) || !part.addsJobs) return [];
   const { buf, updatesCount, updatesStart, updatesEnd } = request.read(part.body);
@@ -119,7 +128,10 @@ function parentsOfChildren(part: Part): string[] {
   return parents;
 }
 
-/** Returns a result for each part, in order. `results` is the engine's response to the accepted parts. */
+/**
+ * Builds the `WriteSteps` response, with one result for each update in request order. A rejected update gets its error,
+ * and an accepted update gets its entry from `results`, the engine's response.
+ */
 function mergeResults(parts: readonly Part[], results: Uint8Array): Uint8Array {
   const { resultsStart, resultsEnd } = response.read(results);
   const w = new Writer(results.length + 256);

@@ -1,5 +1,5 @@
-// The methods of AgentService that need more than the engine. The iterations of a finished job come from the archive,
-// and changes to server-wide approval policies must reach every shard.
+// Implements the `AgentService` methods that the engine cannot handle alone. Listing a finished job's iterations reads
+// the archive on disk, and a change to a server-wide approval policy must be copied to every shard.
 
 import type { IterationInfo } from "@corvo/engine";
 import { AgentService, IterationSchema } from "@corvo/gen/corvo/v1/agent_pb.js";
@@ -30,7 +30,8 @@ export const agentService = (deps: ServiceDeps): Handlers<typeof AgentService> =
     setApprovalPolicy: inAllShards(deps, changes.setApprovalPolicy),
     deleteApprovalPolicy(request, context) {
       const call = callOf(context);
-      // A server-wide policy can hold the jobs of other namespaces, now or in the future.
+      // A server-wide policy can put jobs of any namespace on hold, including namespaces that are created later. Only a
+      // server admin may therefore delete it.
       const isShared = readsOf(deps, call)
         .policies()
         .some((one) => one.id === request.id && one.namespace === "");

@@ -58,11 +58,13 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     const text = (): string => (given !== "" ? given : generateKey(deps, who, namespace, request.requestId));
     const hash = guard.directory.hasSecret ? guard.directory.hashOf(text()) : undefined;
     if (hash !== undefined) {
-      // The remaining checks depend on whether the key exists, so their errors would confirm a guess.
+      // The errors of the remaining checks reveal whether the key exists, which an attacker could use to guess keys. A
+      // request that supplies its own key therefore counts towards the rate limit for guesses.
       if (given !== "") limitGuesses(guard, who, hash);
       assertMayChange(guard, who, hash);
     }
-    // An update keeps the settings that it omits. Changes of access run one at a time, so `before` stays current.
+    // When an existing key is updated, settings that the request omits keep their values from `before`. Those values
+    // cannot become stale during this request, because changes to keys and roles run one at a time.
     const before = given === "" || hash === undefined ? undefined : guard.directory.key(hash)?.command;
     const role = request.role || before?.role || "readonly";
     const queueScope = request.queueScope || (before?.queueScope ?? "");
@@ -111,9 +113,10 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
       throw invalid("key_hash", "When you set `by_name`, the field `key_hash` must contain the hash of an API key.");
     const { guard } = deps;
     const who = principal(call);
-    // A value that is not the hash of a known key could be a guessed secret, even if it looks like a hash.
+    // The caller may send either a key's hash or its secret. Any value that is not a known hash could be an attempt to
+    // guess a secret, so it counts towards the rate limit for guesses.
     if (!isAdmin(who) && guard.directory.identityOf(request.keyHash) === undefined) spendGuess(guard, who);
-    // If the caller has looked up the key by its name, the value is certainly a hash and not a secret.
+    // If `byName` is set, the client has found the key by its name, so `keyHash` must be a hash and not a secret.
     const hash = byName === "" ? resolveKeyHash(guard, who, request.keyHash) : request.keyHash;
     if (byName !== "" && guard.directory.hasSecret) checkName(guard, who, request.keyHash, byName);
     if (hash !== undefined) assertMayRevoke(guard, who, hash);
@@ -127,8 +130,8 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
 });
 
 /**
- * Returns the keys that the caller may see, newest first. It pauses regularly, because comparing 10,000 scopes takes
- * long.
+ * Returns the API keys that the caller may see, newest first. It yields to other requests regularly, because checking
+ * the queue scopes of up to 10,000 keys is slow.
  */
 async function listVisibleKeys({ guard }: RpcDeps, call: Call, read: LongRead): Promise<KeyRecord[]> {
   const who = principal(withFrozenAccess(call));
@@ -164,12 +167,12 @@ function checkUnambiguous({ directory }: Guard, key: string, keyHash: string): v
 }
 
 /**
- * Checks a revocation by name. The name could also be the secret of another key, which only the server can detect. The
- * key could also have been renamed since the caller looked it up.
+ * Checks a request to revoke an API key that the client has looked up by `name`. Throws if `name` is also the secret of
+ * another key, because it is then unclear which key is meant. Also throws if the key has been renamed since the lookup.
  */
 function checkName(guard: Guard, who: Principal, keyHash: string, name: string): void {
   const { directory } = guard;
-  // The response would confirm a guessed secret, so this counts as a guess.
+  // The error below reveals whether `name` is a key's secret, so the request counts towards the rate limit for guesses.
   if (!isAdmin(who)) spendGuess(guard, who);
   const other = directory.identityOf(directory.hashOf(name.trim()));
   if (other !== undefined && other.keyHash !== keyHash && sees(who, other))
@@ -185,7 +188,10 @@ function checkName(guard: Guard, who: Principal, keyHash: string, name: string):
     );
 }
 
-/** The total length of all queue scopes in a namespace. It is limited because admins list all keys in one response. */
+/**
+ * The maximum combined length, in characters, of the queue scopes of all API keys in a namespace. The limit exists
+ * because `ListApiKeys` returns all keys in one response.
+ */
 const scopesCharsMax = 500_000;
 
 function checkScopes({ directory }: Guard, namespace: string, keyHash: string, scope: string): void {
@@ -226,15 +232,18 @@ function parseRfc3339(text: string): number | undefined {
 }
 
 /**
- * Generates a key. With a request ID, the key is derived from that ID, the sender, the signing key and the hour, so
- * that a retry returns the same key. The engine remembers the ID for an hour. A later request with the same ID gets a
- * new key, because the first key may have been revoked.
+ * Generates a new API key. Without a request ID, the key is random. With a request ID, it is derived from that ID, the
+ * caller, the server's signing key and the current hour, so that a retry returns the same key.
+ *
+ * The engine remembers a request ID for an hour. After that, a request with the same ID gets a different key, because
+ * the first key may have been revoked in the meantime.
  */
 function generateKey({ guard, nowMs }: RpcDeps, who: Principal, namespace: string, requestId: string): string {
   const keyOf = (bytes: Buffer): string => `corvo_${bytes.toString("base64url")}`;
   if (requestId === "") return keyOf(randomBytes(32));
   const { directory, signing } = guard;
-  // The engine remembers a request ID in the caller's namespace, which can differ from the new key's namespace.
+  // Request IDs are unique only within the caller's namespace, so the derivation includes that namespace. It can differ
+  // from the namespace of the new key.
   const sender = `${who.identity.credential}${who.identity.keyHash} ${who.namespace}`;
   const atMs = nowMs();
   const hourAgoMs = atMs - limits.requestIdKeepMs;
@@ -246,8 +255,8 @@ function generateKey({ guard, nowMs }: RpcDeps, who: Principal, namespace: strin
 }
 
 /**
- * Hashes a request ID for the log. A generated key is derived from the plain ID, and everything else that is needed to
- * derive it is already in the data directory.
+ * Hashes a request ID before it is written to the Raft log. Generated API keys are derived from the request ID, and the
+ * other inputs are already on disk. Storing the plain ID would let anyone with the data directory recompute the key.
  */
 function storedId(requestId: string): string {
   if (requestId === "") return "";
@@ -261,9 +270,11 @@ export async function ensureAuthSecret(deps: RpcDeps, call: Call): Promise<void>
 }
 
 /**
- * Applies the rate limit for guessing credentials. Trying to create or revoke a secret reveals whether another
- * namespace already uses it. Admins of the whole server are exempt, and so are other admins for keys that they can see.
- * For anyone else, an exemption would itself confirm a guess once the limit is reached.
+ * Counts a request towards the rate limit for guessing API keys. The limit is needed because an attempt to create or
+ * revoke a key reveals whether that key exists in another namespace.
+ *
+ * Server-wide admins are exempt. Other admins are exempt only for keys that they can already see. Nobody else is exempt
+ * even for such keys, because a request that passed despite the limit would confirm the guess.
  */
 function limitGuesses(guard: Guard, who: Principal, keyHash: string): void {
   const known = guard.directory.identityOf(keyHash);
@@ -272,8 +283,8 @@ function limitGuesses(guard: Guard, who: Principal, keyHash: string): void {
 }
 
 /**
- * Reports whether the caller is an admin whose access does not expire. Guessing a visible key gains such a caller
- * nothing.
+ * Reports whether the caller is an admin whose access does not expire. Such a caller already has all the rights of the
+ * keys that it can see, and so gains nothing by guessing their secrets.
  */
 function isAdmin({ identity: { role, credential, expiresAtMs } }: Principal): boolean {
   return role === "admin" && (credential !== "key" || expiresAtMs === 0);
@@ -285,7 +296,10 @@ function spendGuess(guard: Guard, who: Principal): void {
   if (limited !== undefined) throw limited;
 }
 
-/** Throws unless the caller may see the key and may grant the additional roles, which a change keeps. */
+/**
+ * Throws unless the caller may change this API key. The caller must be allowed to see the key and to revoke it. The key
+ * keeps its additional roles after the change, so the caller must also be allowed to grant those roles.
+ */
 function assertMayChange(guard: Guard, who: Principal, keyHash: string): void {
   if (!reachable(guard, who, keyHash))
     throw forbidden("You cannot change this key because it belongs to another user.");
@@ -294,8 +308,8 @@ function assertMayChange(guard: Guard, who: Principal, keyHash: string): void {
 }
 
 /**
- * Rejects a chosen secret that looks generated. Clients may still be sending a key that was revoked after a leak, and a
- * tenant who recreated that key would receive their jobs.
+ * Rejects a new, caller-supplied API key that has the format of a generated key. After a leaked key is revoked, its
+ * owner's clients may still send it. If another tenant could recreate that key, that tenant would receive their jobs.
  */
 function checkChosenKey({ directory }: Guard, who: Principal, given: string, keyHash: string): void {
   if (!who.overAll && generatedKeyPattern.test(given) && directory.identityOf(keyHash) === undefined)
@@ -306,8 +320,8 @@ function checkChosenKey({ directory }: Guard, who: Principal, given: string, key
 }
 
 /**
- * Prevents a change from moving a key to `default` by omission, which would give a tenant's admin access to the whole
- * server.
+ * Throws if an update that omits `namespace` would move an existing API key into the caller's namespace. Moving a
+ * tenant's admin key to `default` by accident would give that key access to the whole server.
  */
 function checkNamespaceIsKept({ directory }: Guard, keyHash: string, namespace: string): void {
   const now = directory.identityOf(keyHash)?.namespace ?? namespace;
@@ -332,7 +346,8 @@ export function reachable(guard: Guard, who: Principal, keyHash: string): boolea
 }
 
 /**
- * Returns the hash of a key that is given by its hash or by its secret. It can be undefined if the server has no keys.
+ * Returns the hash of an API key. `text` can be either the hash itself or the key's secret. The result can be undefined
+ * if the server has never had any keys.
  */
 function resolveKeyHash(guard: Guard, who: Principal, text: string): string | undefined {
   const { directory } = guard;

@@ -27,8 +27,8 @@ export function listAuditLogs(
     method: method.toUpperCase(),
     pathPrefix,
     subject,
-    // Admins of `default` act on all namespaces, and a record does not say on which, so other callers do not see their
-    // records.
+    // Admins of the `default` namespace can act on any namespace, and their audit records do not say which. Those
+    // records are therefore hidden from callers who may see only `default`.
     exceptRole: namespace === defaultNamespace && !who.seesAll ? "admin" : "",
     fromMs: fromMs ?? 0,
     toMs: toMs ?? Number.POSITIVE_INFINITY,

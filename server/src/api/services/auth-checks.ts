@@ -1,4 +1,4 @@
-// Small helpers that the methods for keys, roles, namespaces and single sign-on share.
+// Small helpers shared by the RPC methods for API keys, roles, namespaces and single sign-on.
 import type { DescMessage, Message } from "@bufbuild/protobuf";
 import { defaultOptions, FieldLimits, refusalOf } from "@corvo/protocol";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
@@ -14,7 +14,10 @@ export function invalid(field: string, message: string, restCode = "AUTH_ERROR")
 
 const fieldLimits = new FieldLimits();
 
-/** Checks a request's field limits in bytes instead of characters. Commands get this check from their validator. */
+/**
+ * Checks a request's length limits, measuring strings in bytes instead of characters. Requests that are submitted
+ * unchanged as Raft commands do not need this, because command validation makes the same check.
+ */
 export function checkByteLimits(schema: DescMessage, request: Message, restCode?: string): void {
   const violation = fieldLimits.fault(schema, request, defaultOptions);
   if (violation === undefined) return;

@@ -1,4 +1,4 @@
-// Assembles AuthService from the files for keys, roles, sessions and single sign-on, and tells callers who they are.
+// Assembles `AuthService` from the modules for API keys, roles, sessions and single sign-on, and implements `WhoAmI`.
 
 import type { AuthService } from "@corvo/gen/corvo/v1/auth_pb.js";
 import { methodPath, restBindings, restExtensions } from "@corvo/transport";

@@ -1,4 +1,5 @@
-// The methods of BatchService that need more than the engine, because they read the archive or the search index.
+// Implements the `BatchService` methods that the engine cannot handle alone, because they read the archive of finished
+// jobs or the search index.
 
 import { fromBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import * as pb from "@corvo/gen/corvo/v1/batch_pb.js";
@@ -19,8 +20,8 @@ import { querySearchIndex, shownJobs } from "./search.js";
 export const batchService = (deps: ServiceDeps): Handlers<typeof pb.BatchService> => {
   const changes = commands(deps, pb.BatchService);
   return {
-    // Open batches are limited because they are never deleted. The limit is part of the command, so that changing it
-    // cannot change how the log is replayed.
+    // The number of open batches is limited, because an open batch is never deleted automatically. The limit is stored
+    // in the Raft command, so that replaying the log gives the same result even if a later version changes the limit.
     createBatch: (request, context) => changes.createBatch({ ...request, openMax: limits.openBatchesMax }, context),
     getDependencies: ({ jobId }, context) => getDependencies(deps, callOf(context), jobId),
     getChildren: (request, context) => getChildren(deps, callOf(context), request),
@@ -43,8 +44,8 @@ async function getDependencies(
 const noChildren = { total: 0, pending: 0, succeeded: 0, failed: 0, cancelled: 0, deleted: 0 };
 
 /**
- * Returns the children of a job. The counts come from the engine, and the list from the search index if that is
- * enabled.
+ * Returns a job's child jobs. The counts by state come from the engine. The list of jobs comes from the search index,
+ * and is empty if the search index is disabled.
  */
 async function getChildren(
   deps: ServiceDeps,

@@ -24,11 +24,16 @@ async function listBudgets(reads: Reads, nowMs: number): Promise<MessageInitShap
   return { budgets: reads.budgets(nowMs).map((budget) => toMessage(BudgetSchema, budget)), held: BigInt(held) };
 }
 
-/** Checking this many holds takes about a millisecond, after which other requests get their turn. */
+/**
+ * While counting held jobs, we yield to other requests after checking this many holds, which takes about a millisecond.
+ */
 const holdsPerTurn = 5_000;
 const restartsMax = 20;
 
-/** Counts the caller's jobs that a budget holds. It pauses regularly, and starts again if it loses its position. */
+/**
+ * Counts the caller's jobs that are on hold because a budget was exceeded. The scan yields to other requests regularly.
+ * If the holds change during a pause so that the scan cannot resume, it starts over.
+ */
 async function countHeldJobs(reads: Reads): Promise<number> {
   if (reads.seesAll) return reads.heldForBudgets;
   for (let restarts = 0; restarts <= restartsMax; restarts++) {

@@ -62,7 +62,10 @@ import type { ServiceDeps } from "./deps.js";
 /** An operation on more jobs than this runs in the background. */
 const synchronousJobsMax = 10_000;
 const sampleMax = 20;
-/** One request scans at most this many items. If few of them match, the caller continues from `cursor`. */
+/**
+ * One `ListBulkItems` request scans about this many jobs at most. If that does not fill the page, the response has a
+ * `cursor` from which the client can continue.
+ */
 const scannedItemsMax = 100_000;
 
 type BulkResponse = MessageInitShape<typeof pb.BulkResponseSchema>;
@@ -144,21 +147,21 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
     deps.guard.checkUnchanged(call);
     return { ...counts, damagedJobIds: chosen.damagedJobIds, logIndex: BigInt(engine.appliedIndex) };
   }
-  // An action that fails halfway is recorded too.
+  // Describe the action for the audit log before it runs, so that it is recorded even if it fails halfway.
   decisions.set(call, describeAction(request, total, chosen.filter));
   const isTask = request.async || request.spreadMs > 0n || total > synchronousJobsMax;
   if (!isTask && request.requestId === "") return runNow(deps, call, request, chosen);
   const started = await (isTask ? startTask : rememberSelection)(deps, call, request, chosen);
   if (started.immediate !== undefined) return runRemembered(deps, call, request, started);
   decisions.set(call, `${decisions.get(call)}: task ${started.id}`);
-  // The task contains only existing jobs. IDs without a job are reported here.
+  // The background task contains only jobs that exist, so unknown job IDs are reported in this response instead.
   const skipped: Record<string, bigint> = chosen.unknown > 0 ? { not_found: BigInt(chosen.unknown) } : {};
   return { ...queued(call, started, chosen.seqs.length), skipped, damagedJobIds: chosen.damagedJobIds };
 }
 
 /**
- * Stores the selected jobs under the request ID. If another attempt of the same request was faster, it returns that
- * attempt's selection.
+ * Stores the list of selected jobs in the Raft log under the request ID, so that a retry acts on the same jobs. If
+ * another attempt of the same request has already stored a list, that list is returned instead.
  */
 function rememberSelection(
   deps: BulkContext,
@@ -184,7 +187,8 @@ function rememberSelection(
 }
 
 /**
- * Runs an action on a stored selection. Jobs that an earlier attempt of the request has handled keep their outcomes.
+ * Runs a bulk action on the jobs that `rememberSelection` has stored. If an earlier attempt of the request has already
+ * processed some of the jobs, their original outcomes are returned and the action is not repeated.
  */
 function runRemembered(
   deps: BulkContext,
@@ -194,8 +198,9 @@ function runRemembered(
 ): Promise<BulkResponse> {
   const { jobs, unknownIds: unknown, damagedJobIds, unchangedSinceFence, unchangedSinceIndex } = immediate!;
   const since = { fence: Number(unchangedSinceFence), index: Number(unchangedSinceIndex) };
-  // The derived ID keeps the request ID's prefix, so the engine stores both in the same part of its table and forgets
-  // the selection first.
+  // The commands that change the jobs get IDs derived from the request ID. These keep the original prefix, so that the
+  // engine stores them in the same part of its deduplication table as the job selection. The selection is older, so it
+  // is then always evicted before the results of these commands.
   const id = `${request.requestId.slice(0, 20)}/${hash("sha256", `${logIndex}/${request.requestId}`, "base64url")}`;
   return runNow(
     deps,
@@ -297,7 +302,9 @@ async function preview(
   };
 }
 
-/** Counts the held jobs whose holds allow an action. */
+/**
+ * Counts the selected jobs that are on hold and to which `action` can be applied. That depends on why each job is held.
+ */
 async function countEligibleHeldJobs(
   deps: BulkContext,
   call: Call,
@@ -314,7 +321,7 @@ async function countEligibleHeldJobs(
   return count;
 }
 
-/** Returns one page of the outcomes of a task's jobs. */
+/** Returns one page of a bulk task's jobs, each with the outcome of the action for that job. */
 function listItems(
   reads: Reads,
   request: pb.ListBulkItemsRequest,
@@ -350,8 +357,9 @@ function taskOf(reads: Reads, id: string): BulkTaskRecord {
 }
 
 /**
- * Returns the owner of a new task. Only admins can see a task that covers all namespaces. While `default` is the only
- * namespace with queues, an admin's task therefore belongs to `default`, so that its operators can follow it.
+ * Returns the caller to record as the owner of a new bulk task. An admin's task normally covers all namespaces, and is
+ * then visible only to admins. If all queues are in the `default` namespace, the task is limited to `default` instead,
+ * so that other users of that namespace can follow its progress.
  */
 function ownerOfTask(deps: BulkContext, call: Call, target: string): Caller {
   const caller = callerOf(call);
@@ -367,9 +375,10 @@ function hashOf(request: pb.BulkRequest): Uint8Array {
 }
 
 /**
- * Returns the original response if this request has already started its action. By now its filter may match other jobs and
- * its preview may have expired, so selecting again could reject the retry or run the action twice. A list of IDs does
- * not have this problem.
+ * If this request is a retry of a bulk action that has already started, returns the response for that action.
+ * Otherwise, returns undefined. A retry must not select its jobs again: the filter may now match other jobs, or the
+ * preview token may have expired, so the action could run twice or be rejected. Requests with explicit job IDs skip
+ * this check, because they always select the same jobs.
  */
 function earlierResponse(
   deps: BulkContext,

@@ -93,7 +93,7 @@ export function clusterStatus(
   const showsShards = shards.length > 1 && (who === undefined || who.overAll || listsAllNamespaces(who));
   const showsNames = who === undefined || denied(who, listNamespacesAccess) === undefined;
   const role = roleNames[raft.role];
-  // The nodes are read first, so that the health status below is at least as recent as they are.
+  // Read the list of nodes before the overall health status below, so that the status is never older than the list.
   const nodes = nodeRows(deps, role);
   const snapshot = snapshotter.latest;
   const leads = role === "Leader";
@@ -208,7 +208,8 @@ function searchIndexStatus(
 }
 
 /**
- * Implements a command that tells a known worker to quiet down, stop or resume. Its waiting fetches react immediately.
+ * Returns the handler for an RPC that tells a worker to quiet down, stop or resume. The handler fails if the worker is
+ * unknown. If the worker is waiting in a long poll, the command takes effect on that poll immediately.
  */
 function workerCommand<I extends DescMessage, O extends DescMessage>(
   deps: WorkerServiceDeps,

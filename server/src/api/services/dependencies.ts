@@ -16,12 +16,14 @@ export async function dependencies(deps: RpcDeps, call: Call, record: JobRecord)
   const reads = readsOf(deps, call);
   const stateOf = async (jobId: string): Promise<number | undefined> => {
     const id = parseJobId(jobId);
-    // Only the state of a live job is read, because copying a thousand whole jobs would take too long.
+    // For an unfinished job, read only its state. A job can have a thousand dependencies, and copying all their records
+    // would take too long.
     return (id && reads.stateOfLive(id)) ?? (await findJob(deps, call, jobId))?.state;
   };
   const one = async (jobId: string): Promise<Dependency> => {
     const found = await stateOf(jobId).catch((cause) => {
-      // A lost dependency must not make the job that names it unreadable.
+      // If the dependency's record was lost through disk damage, report it as missing, so that the job that depends on
+      // it can still be read.
       if (isDataLost(cause)) return undefined;
       throw cause;
     });

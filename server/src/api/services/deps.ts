@@ -1,5 +1,5 @@
-// Declares what the services need in addition to `RpcDeps`. A service that only submits commands and reads the engine takes
-// `RpcDeps` itself.
+// Declares the dependencies that some services need in addition to `RpcDeps`. A service that only submits commands and
+// reads the engine's state uses `RpcDeps` directly.
 import type { View } from "@corvo/view";
 import type { BackupDeps } from "../../backup/deps.js";
 import type { BulkRunner } from "../../features/bulk/runner.js";
@@ -14,29 +14,35 @@ import type { ServerSettings } from "../../shards/server-settings.js";
 import type { Shard } from "../../shards/shard.js";
 import type { RecentTimes } from "../../util/recent-times.js";
 
-/** What the methods need that list workers, send them commands or describe the server to them. */
+/** Holds the dependencies of the methods that list workers, send commands to workers, or return server information. */
 export interface WorkerServiceDeps extends RpcDeps {
   readonly workers: WorkerRegistry;
   readonly workerCommands: WorkerCommands;
   readonly clusterId: string;
 }
 
-/** What the services need that work on the jobs, queues and webhooks of one shard. */
+/** Holds the dependencies of the services that handle the jobs, queues and webhooks of one shard. */
 export interface ServiceDeps extends WorkerServiceDeps, SearchDeps {
   readonly events: EventHub;
   readonly bulkRunner: BulkRunner;
-  /** Server-wide webhooks and policies act in all shards, so their services also see the other shards. */
+  /**
+   * The shard that these services belong to. They also get the list of all `shards`, because server-wide webhooks and
+   * policies apply to every shard.
+   */
   readonly shard: Shard;
   readonly shards: Shards;
   readonly serverSettings: ServerSettings;
 }
 
-/** What the services need that describe or change the cluster and its namespaces. */
+/** Holds the dependencies of the services that report on or change the cluster and its namespaces. */
 export interface ClusterServiceDeps extends WorkerServiceDeps, NodeDeps {
   readonly view: View | undefined;
-  /** Returns the events per second of each shard over about the last 10 s, or an empty list if there is only one shard. */
+  /**
+   * Returns each shard's rate of events per second, averaged over about the last 10 seconds. The list is empty if there
+   * is only one shard.
+   */
   shardLoads(): readonly number[];
-  /** How long log entries took until they were applied, in milliseconds. */
+  /** Recent commit latencies: how many milliseconds each Raft log entry waited before it was applied. */
   readonly commitTimes: RecentTimes;
 }
 

@@ -14,7 +14,10 @@ import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import type { ServiceDeps } from "./deps.js";
 
-/** One request scans at most this many events. If few of them match, the caller continues from `next_after_seq`. */
+/**
+ * One `ListEvents` request scans at most this many events. If that does not fill the page, the client can continue from
+ * the response's `next_after_seq`.
+ */
 const scannedEventsMax = 100_000;
 
 export const eventService = (deps: ServiceDeps): Handlers<typeof EventService> => ({
@@ -53,7 +56,8 @@ function listEvents(
     events.push(eventMessage(log.record(after + 1), eventTypes[type], view));
   }
   log.pageEnded?.(after, reader);
-  // Some callers continue from the last event that they received instead of from `next_after_seq`.
+  // Some clients request the next page from the last event that they received instead of from `next_after_seq`, so we
+  // record that position as the end of a page too.
   if (events.length > 0) log.pageEnded?.(Number(events[events.length - 1].seq), reader);
   return { events, nextAfterSeq: BigInt(after), firstSeq: BigInt(log.firstSeq), lastSeq: BigInt(log.lastSeq) };
 }
@@ -62,7 +66,10 @@ function gap(from: number, to: number): EventMessage {
   return { seq: BigInt(to), type: gapType, dataJson: JSON.stringify({ from, missed: to - from + 1, to }) };
 }
 
-/** Returns an event as a caller with this view may see it. */
+/**
+ * Converts an event to its API message. If the caller is restricted to certain queues, `view` translates the queue
+ * name, and event data that would reveal server-wide spending is omitted.
+ */
 export function eventMessage(event: EventRecord, type: string, view: EventView | undefined): EventMessage {
   const isHidden = view !== undefined && revealsOthers(type, event.data);
   return {

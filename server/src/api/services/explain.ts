@@ -1,4 +1,5 @@
-// Explains why a job is not running. The engine explains live jobs, and finished jobs are explained from the archive.
+// Explains why a job is not running. For an unfinished job, the explanation comes from the engine. For a finished job,
+// it is built from the job's record in the archive.
 
 import { type Explanation, jobStateNames, type Reason, ReasonCode } from "@corvo/engine";
 import { type ExplainReason, ExplainReasonSchema, type ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
@@ -43,14 +44,17 @@ export const explainService = (deps: ServiceDeps): Handlers<typeof ExplainServic
 });
 
 /**
- * Returns the reason that keeps a job from finishing. It skips the reason "cancelling" if there are others, because
- * those name the actual cause.
+ * Returns the main reason why a job has not finished. The reason "cancelling" is returned only if there is no other,
+ * because it does not say what the job is waiting for.
  */
 function causeIn({ reasons }: Explanation): Reason {
   return reasons.find(({ code }) => code !== ReasonCode.cancelling) ?? reasons[0];
 }
 
-/** The reasons that last until someone acts. A root cause with one of them is preferred to a job that is merely running. */
+/**
+ * The reasons that keep a job blocked until someone intervenes. When a job waits for several other jobs, a job with one
+ * of these reasons is reported as the root cause in preference to a job that is simply still running.
+ */
 const lasting: ReadonlySet<number> = new Set([
   ReasonCode.held,
   ReasonCode.heldByPolicy,
@@ -63,15 +67,18 @@ const lasting: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Reports whether a reason lasts until someone acts. A step's wait counts if it has a remedy, which means that it waits
- * for a signal or an answer.
+ * Reports whether a reason keeps a job blocked until someone intervenes. For a job that is waiting at a step, this is
+ * the case if the reason has a `remedy`, which means that the step needs a signal or a person's answer.
  */
 function needsAction({ code, remedy, detail }: Reason): boolean {
   if (code === ReasonCode.limit) return detail === "paused";
   return code === ReasonCode.waitsForStep ? remedy !== undefined : lasting.has(code);
 }
 
-/** Returns the root cause of a job that waits for other jobs. If that is a deadlock, it becomes the first reason instead. */
+/**
+ * For a job that waits for other jobs, finds the job that ultimately blocks it, and returns that job with its reason.
+ * If the jobs are deadlocked, the deadlock is inserted at the start of `reasons`.
+ */
 async function followWaits(deps: ServiceDeps, call: Call, { id, reasons }: Explanation) {
   const { deadlock, roots } = readsOf(deps, call).explainWaiting(parseJobId(id)!);
   if (deadlock !== undefined) reasons.unshift(deadlock);
@@ -85,8 +92,9 @@ async function followWaits(deps: ServiceDeps, call: Call, { id, reasons }: Expla
 }
 
 /**
- * Finds out whether a failed dependency was deleted, and updates the reason's remedy. The engine knows only that the
- * dependency is not live. If the archive does not have it either, no retry can help.
+ * If a job is blocked by a failed dependency, updates the reason with the command that would help. The engine cannot
+ * tell whether the dependency has finished or was deleted, so we look in the archive of finished jobs. If the
+ * dependency is there, we suggest a retry. Otherwise, we suggest cancelling the blocked job.
  */
 async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reasons }: Explanation): Promise<void> {
   const reason = reasons.find(({ code }) => code === ReasonCode.dependencyFailed);
@@ -101,13 +109,16 @@ async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reason
   if (reason.jobIds?.length) await recommendRetry(deps, call, reason.jobIds[0], reason);
 }
 
-/** The search for the job to retry stops after this many parents, and then recommends explaining the next one. */
+/**
+ * When looking for the ancestor job to retry, we follow at most this many parent links. After that, we suggest running
+ * `corvo explain` on the next ancestor.
+ */
 const parentsMax = 32;
 
 /**
- * Sets the reason's remedy to the retry that continues a job. For a child, that can be the retry of an ancestor. If a
- * plain retry is not possible, the remedy is to look at the steps, because only a person can decide whether they may
- * run again.
+ * Sets `reason.remedy` to the CLI command that gets a finished job running again. For a child job, that command may
+ * retry one of its ancestors. If a plain retry is not possible, the command lists the job's steps instead, because only
+ * a person can decide whether those steps are safe to run again.
  */
 async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reason: Reason, depth = 0): Promise<void> {
   const preview = await previewRetry(deps, call, jobId);
@@ -131,8 +142,9 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
 type Steps = readonly Pick<PreviewedStep, "name" | "kind" | "state">[];
 
 /**
- * Describes the work that a cancelled job has left half done, because it was cancelled during its rollback or undid
- * nothing.
+ * Returns a sentence that describes the work that a cancelled job has left half done, or an empty string if there is
+ * none. Work is left half done if the job was cancelled during its rollback, or if it completed some steps and did not
+ * roll them back.
  */
 function describeLeftWork({ repeatedSteps, keptSteps }: { repeatedSteps: Steps; keptSteps: Steps }): string {
   if (keptSteps.some(({ kind }) => kind === StepKind.ROLLBACK))
@@ -145,7 +157,7 @@ function describeLeftWork({ repeatedSteps, keptSteps }: { repeatedSteps: Steps; 
   return ` It was stopped at step ${quoted(stopped.name)}, and its handler undid nothing afterwards. Its last completed step is ${quoted(done.name)}.`;
 }
 
-/** Returns the main reason why a job is not running, or undefined if the job is not live. */
+/** Returns the main reason why a job is not running, or undefined if the job has finished or does not exist. */
 export function firstReason(deps: ServiceDeps, call: Call, jobId: string): ExplainReason | undefined {
   const reason = explainLive(deps, call, jobId)?.reasons[0];
   return reason && reasonMessage(reason);

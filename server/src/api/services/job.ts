@@ -1,5 +1,5 @@
-// Looks up jobs by ID, whether they are live or already in the archive. The commands that change a job need no code
-// here.
+// Looks up jobs by ID, both unfinished jobs in memory and finished jobs in the archive. RPCs that change a job go
+// directly to the engine, so they have no handlers in this file.
 
 import { copiedOptions, type JobRecord, readOptions } from "@corvo/engine";
 import { type Job, JobErrorSchema, JobSchema, type JobService, JobState } from "@corvo/gen/corvo/v1/job_pb.js";
@@ -63,8 +63,8 @@ function textBytes(r: JobRecord): number {
 }
 
 /**
- * The enqueue options that `GetJob` shows. To show a new one, give `Job` a field with the same name and type as in
- * `EnqueueRequest`.
+ * The enqueue options that `GetJob` includes in its response. To include another option, add a field to the `Job`
+ * message with the same name and type as the field in `EnqueueRequest`.
  */
 const shownOptions = [...copiedOptions, EnqueueRequestSchema.field.creator].filter(
   ({ localName }) => localName in JobSchema.field,
@@ -92,7 +92,8 @@ const flowOption = shownOptions.filter(({ name }) => name === "flow");
 export function jobSummary(record: JobRecord): JobSummary {
   const lastError = record.failures.at(-1)?.error;
   const holds = record.state === JobState.HELD ? record.holds : [];
-  // Spreading the record would read a checkpoint and a result that the summary does not have.
+  // `record` loads its checkpoint and result lazily, and the summary needs neither. We use `Object.create` because a
+  // spread would load both.
   const summary = Object.assign(Object.create(record) as JobRecord, {
     payloadJson: listedPayload(record),
     errorGroup: lastError === undefined ? "" : errorCause(record.queue, errorWords(lastError)),
@@ -107,8 +108,8 @@ export function jobSummary(record: JobRecord): JobSummary {
 }
 
 /**
- * Returns the payload, or an empty string if it cannot be read, so that a list can still show the other jobs. `GetJob`
- * reports the error.
+ * Returns a job's payload for display in a list. If the payload cannot be read, it returns an empty string, so that one
+ * damaged job does not fail the whole list. `GetJob` reports the error for that job.
  */
 function listedPayload(record: JobRecord): Uint8Array | string {
   try {

@@ -76,8 +76,9 @@ function checkShard({ shards: { length } }: ClusterServiceDeps, shard: number | 
 }
 
 /**
- * Throws if the name belongs to a deleted namespace, which may have been another tenant's. Even one without keys and
- * queues leaves something behind, such as its audit log and the samples of its errors.
+ * Throws if a deleted namespace had this name. The new namespace would inherit that namespace's data, which may belong
+ * to another tenant. Even a namespace without API keys or queues leaves data behind, such as its audit log and sample
+ * error messages.
  */
 function checkNothingIsInherited({ guard: { directory } }: ClusterServiceDeps, name: string): void {
   directory.refresh();
@@ -89,7 +90,10 @@ function checkNothingIsInherited({ guard: { directory } }: ClusterServiceDeps, n
   );
 }
 
-/** A deleted namespace never frees its number, so only admins of the whole server may create more than this many. */
+/**
+ * Once this many namespaces have been created, only a server-wide admin may create more. Deleted namespaces still
+ * count, because their internal IDs are never reused.
+ */
 const namespacesWithoutAdminMax = 1000;
 const quotaReached = new WeakSet<ClusterServiceDeps>();
 
@@ -118,7 +122,10 @@ function namespaceNotFound(name: string): RpcError {
   });
 }
 
-/** Reports whether a caller may know of all namespaces: it is in `default` and has no queue scope. */
+/**
+ * Reports whether a caller may list all namespaces. This requires a caller in the `default` namespace who is not
+ * restricted to certain queues.
+ */
 export function listsAllNamespaces({ namespace, identity }: Principal): boolean {
   return namespace === defaultNamespace && identity.inScope === undefined;
 }

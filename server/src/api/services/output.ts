@@ -14,7 +14,10 @@ import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 
 const tokenMsDefault = 15 * 60_000;
-/** Many proxies reject a URL or a header of more than 8 KiB. */
+/**
+ * The maximum length of a job token, in characters. Tokens are sent in URLs and headers, and many proxies reject those
+ * above 8 KiB.
+ */
 const tokenLengthMax = 7000;
 const signalAccess = accessOf(StepService.method.signalJob, restExtensions);
 
@@ -22,7 +25,8 @@ export const outputService = (deps: RpcDeps): Handlers<typeof OutputService> => 
   const append = command(deps, OutputService.method.appendOutput);
   return {
     appendOutput(request, context) {
-      // The last space on a disk is needed for the acknowledgements of running jobs.
+      // When the disk is nearly full, job output is rejected, because the remaining space is needed to acknowledge
+      // running jobs.
       const error = deps.replica.rejectsNewWork(namespaceOfJobs(callOf(context)));
       if (error?.reason !== "DISK_FULL") return append(request, context);
       return { results: request.chunks.map(() => ({ error })) };

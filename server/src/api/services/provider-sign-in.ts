@@ -68,8 +68,8 @@ export const providerMethods = (deps: RpcDeps): Handlers<typeof AuthService> => 
 });
 
 /**
- * Parses the page to which the provider will redirect. The provider sends the code there, so it must be this server's
- * dashboard.
+ * Parses and checks the URL to which the identity provider will redirect the browser after sign-in. That URL receives
+ * the authorization code, so it must point to this server's dashboard.
  */
 function pageOf(call: Call, text: string): URL {
   const header = (name: string): string | undefined => call.header(name);

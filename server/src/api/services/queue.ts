@@ -1,5 +1,5 @@
-// Describes queues by combining the engine's counters with what this node knows about workers. The engine has the commands
-// that change a queue.
+// Implements `QueueService`. Queue details combine the engine's counters with this node's information about workers.
+// Requests that change a queue are passed on to the engine.
 
 import { create, type UnknownField } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
@@ -24,7 +24,8 @@ export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> =
     const call = callOf(context);
     return longRead(deps, call, async (read) => {
       const [row] = queueRows(deps, call, await workersByQueue(deps, call, read), trend, name);
-      // Zeros would be wrong for a name that is meant as a pattern, or as another namespace's queue.
+      // A queue that has never been used is normally reported with zero counts. That would be misleading if the name
+      // looks like a pattern or refers to another namespace, so those names get a "not found" error.
       const isForeign = !principalOf(call)?.seesAll && namespaceIn(row?.name ?? "") !== "";
       if (row === undefined || (row.createdMs === 0 && (name.includes("*") || isForeign)))
         throw rejected("NOT_FOUND", `queue "${name}" not found`, { field: "name" });
@@ -49,7 +50,10 @@ export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> =
   },
 });
 
-/** Adds warnings and the counts of dry runs to the engine's commands. */
+/**
+ * Returns the handlers that change queues. They pass each request on to the engine, warn if a queue name contains `*`,
+ * and add to some dry runs how many queues or jobs would be affected.
+ */
 function queueCommands(deps: ServiceDeps) {
   const plain = commands(deps, QueueService);
   const previewing =
@@ -62,7 +66,8 @@ function queueCommands(deps: ServiceDeps) {
       return request.validateOnly ? preview(readsOf(deps, callOf(context)), request) : response;
     };
   const matched = (reads: Reads, { pattern }: { pattern: string }) => ({ matched: reads.countMatching(pattern) });
-  // A name with `*` must be accepted, as in Corvo 0.3, although the caller has probably meant a pattern.
+  // For compatibility with Corvo 0.3, `*` is allowed in a queue name. The caller has probably meant it as a wildcard,
+  // so the response includes a warning.
   const warning =
     <Request extends { name: string }, Response>(run: (request: Request, context: HandlerContext) => Response) =>
     (request: Request, context: HandlerContext): Response => {
@@ -101,8 +106,8 @@ export interface QueueRow extends QueueActivity {
 }
 
 /**
- * Yields the caller's queues in no particular order, or just those that `only` selects. A namespace can have 10,000
- * queues. Pass the result of `workersByQueue` as `workers`.
+ * Yields the queues that the caller may see, in no particular order. `only` narrows them to one name or pattern, and
+ * `workers` is the result of `workersByQueue`. A namespace can have 10,000 queues, so pause regularly while iterating.
  */
 export function* queueRows(
   deps: ServiceDeps,

@@ -83,7 +83,10 @@ export const roleMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => {
   };
 };
 
-/** Returns the roles that other namespaces use. Only callers who can change roles may learn this. */
+/**
+ * Returns the roles that the caller cannot change or delete because other namespaces use them. The set is empty for
+ * callers who have no permission to edit roles, so that they learn nothing about other namespaces.
+ */
 function lockedRoles({ guard }: RpcDeps, who: Principal): ReadonlySet<string> {
   const { setRole, deleteRole } = pb.AuthService.method;
   const changesRoles = guard

@@ -1,5 +1,5 @@
-// Manages schedules. The engine has no calendar, because time zone data differs between machines, so this file
-// validates cron expressions and computes the upcoming runs.
+// Manages schedules. This file validates cron expressions and computes upcoming run times. The engine cannot do that,
+// because it must give the same result on every node, and time zone data differs between machines.
 
 import { createHash } from "node:crypto";
 import { fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
@@ -44,7 +44,8 @@ export const scheduleService = (deps: RpcDeps): Handlers<typeof pb.ScheduleServi
       const call = callOf(context);
       // Scheduled runs have the permissions of the caller who created the schedule.
       const response = await put({ ...request, set: "", principal: principalName(call) }, context);
-      // People use a date like 31 February to park a schedule, so it is not an error.
+      // People disable a schedule by giving it an impossible date such as 31 February, so this causes a warning and not
+      // an error.
       if (intervalMs(request.cron) === 0 && neverRuns(request.cron, request.timezone))
         call.addHeader(
           "corvo-warning",
@@ -56,7 +57,8 @@ export const scheduleService = (deps: RpcDeps): Handlers<typeof pb.ScheduleServi
       const call = callOf(context);
       const version = versionOf(request.schedules);
       const repeatAfterMs = limits.scheduleSetRepeatMs;
-      // Every worker repeats its declaration, which must not cost a log entry each time.
+      // Every worker declares its schedules again at regular intervals. If the schedules are unchanged, we respond
+      // without writing to the Raft log.
       const isPlain = !request.force && !request.validateOnly && !isChosenId(request.requestId);
       if (isPlain && readsOf(deps, call).isScheduleSetAt(request.name, version))
         return { inEffect: true, repeatAfterMs };
@@ -100,12 +102,18 @@ function timingFault({ cron, timezone }: pb.PutScheduleRequest) {
   return calendarFault(intervalMs(cron) > 0 ? "* * * * *" : cron, timezone);
 }
 
-/** Reports whether an application chose this request ID. SDKs and followers add one to every call. */
+/**
+ * Reports whether the application set this request ID itself. SDKs and forwarding followers generate an ID for calls
+ * that have none, and those IDs have a known prefix.
+ */
 function isChosenId(id: string): boolean {
   return id !== "" && !id.startsWith(sdkRequestIdPrefix) && !id.startsWith(nodeRequestIdPrefix);
 }
 
-/** Returns a hash of a list of schedules that does not depend on their order or on who declares them. */
+/**
+ * Returns a hash of a list of schedules. The hash is the same regardless of the order of the schedules and of who
+ * declares them.
+ */
 function versionOf(schedules: readonly pb.PutScheduleRequest[]): string {
   const digest = (data: Uint8Array | string) => createHash("sha256").update(data).digest("base64url");
   const each = schedules.map((one) =>
@@ -198,7 +206,10 @@ function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<type
   });
 }
 
-/** Rewrites the queue names in a schedule's job to the form that the caller uses. */
+/**
+ * Converts the queue names in a schedule's job from their stored form, which includes the namespace, to the names that
+ * the caller uses.
+ */
 function withOwnNames(job: EnqueueRequest, nameOf: (queue: string) => string): EnqueueRequest {
   job.queue = nameOf(job.queue);
   const { steps = [], onFailure, onExit } = job.chain ?? {};
@@ -207,7 +218,8 @@ function withOwnNames(job: EnqueueRequest, nameOf: (queue: string) => string): E
 }
 
 /**
- * Returns the interval of an expression such as `@every 5m`, 0 for a cron expression, or -1 if the interval is invalid.
+ * Returns the interval, in milliseconds, of an expression such as `@every 5m`. Returns 0 for a regular cron expression,
+ * and -1 if the interval is invalid.
  */
 function intervalMs(cron: string): number {
   const bytes = new TextEncoder().encode(cron);

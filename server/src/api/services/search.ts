@@ -38,7 +38,7 @@ import { firstReason } from "./explain.js";
 
 /** The timeout for a search, unless the caller's deadline is earlier. */
 const searchMsMax = 5_000;
-/** Counting stops after this time. */
+/** A `CountJobs` query stops counting after this many milliseconds. */
 const countMsMax = 500;
 
 export const searchService = (deps: ServiceDeps) =>
@@ -83,7 +83,10 @@ export const searchService = (deps: ServiceDeps) =>
 
 const countedFields =
   /^(state|queue|priority|error_group|worker_id|group|sequence|hold_kind|suspended|waiting_step|waiting_for|(tags|payload)\..+)$/s;
-/** The response repeats the name of a field for each of its values. */
+/**
+ * The maximum length of a field name that `CountJobs` can group by. It is limited because the response repeats the name
+ * for every distinct value of that field.
+ */
 const countedFieldCharsMax = 1024;
 
 async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsRequest): Promise<CountJobsResponse> {
@@ -148,7 +151,8 @@ async function explainAll(deps: ServiceDeps, call: Call, jobs: readonly JobSumma
 }
 
 /**
- * Waits until the search index has reached `minIndex`, and then runs a query. Throws an RpcError if either step fails.
+ * Waits until the search index includes all changes up to the Raft log index `minIndex`, and then runs a query. Throws
+ * an `RpcError` if the wait or the query fails.
  */
 export async function querySearchIndex(
   deps: ServiceDeps,
@@ -160,12 +164,15 @@ export async function querySearchIndex(
   const leftMs = (call.deadlineMs ?? Number.POSITIVE_INFINITY) - deps.clock.monotonicMs();
   setLogIndex(call, view.index);
   const found = await queryView(deps, call, (by) => run(view, Math.max(1, Math.min(searchMsMax, leftMs)), by));
-  // The result can be large, so the caller waits for another turn before it processes it.
+  // Decoding a large result is slow, so we let other waiting reads run first.
   await deps.readTurns.next(call);
   return found;
 }
 
-/** Replaces the full names from the search index with the names that the caller uses. */
+/**
+ * The search index stores queue names and chain IDs with a namespace prefix. This function converts them, in place, to
+ * the names that the caller uses.
+ */
 export function shownJobs<J extends { queue: string; chainId?: string }>(call: Call, jobs: J[]): J[] {
   const who = principalOf(call);
   for (const job of jobs) {

@@ -1,4 +1,4 @@
-// Makes changes of server-wide webhooks and policies take effect in all shards before the caller gets its response.
+// Ensures that a change to a server-wide webhook or policy has reached every shard before the caller gets a response.
 
 import type { HandlerContext } from "@connectrpc/connect";
 import { ConfinedAdmin, principalOf } from "../../auth/principal.js";
@@ -6,8 +6,8 @@ import { callOf } from "../../util/call-context.js";
 import type { ServiceDeps } from "./deps.js";
 
 /**
- * Wraps a method that changes webhooks or policies. A server-wide change gets its response only when all shards have
- * it.
+ * Wraps an RPC handler that changes webhooks or policies. If the change is server-wide, the wrapper delays the response
+ * until the change has been copied to all shards.
  */
 export function inAllShards<Request, Response>(
   { serverSettings }: Pick<ServiceDeps, "serverSettings">,

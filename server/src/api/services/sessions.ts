@@ -39,10 +39,12 @@ export const sessionMethods = (deps: RpcDeps): Handlers<typeof AuthService> => (
   },
   async signOut(_request, context) {
     const call = callOf(context);
-    // The response always removes the cookie, so the session must be revoked even if the request has no Connect header.
+    // Read the cookie directly, because normal authentication ignores it in requests without a Connect protocol header.
+    // The response always clears the cookie, so the session must be revoked for those requests too.
     const found = deps.guard.sessions.findAlsoExpired(cookieOf((name) => call.header(name), sessionCookie));
     if (!(found instanceof RpcError)) {
-      // Signing out is never rate limited. Each session is revoked only once, and its sign-in has already been counted.
+      // Signing out is never rate limited. That is safe, because each session can be revoked only once, and creating
+      // the session has already counted towards the rate limit.
       const { id, user, expiresAtMs } = found.session;
       const { ending } = deps.guard.sessions;
       if (!ending.has(id)) {
@@ -62,8 +64,9 @@ export const sessionMethods = (deps: RpcDeps): Handlers<typeof AuthService> => (
 });
 
 /**
- * Sets a cookie that scripts cannot read and other sites cannot send. Pass 0 seconds to remove it. The Origin header
- * shows whether the browser uses HTTPS, even behind a proxy that terminates TLS.
+ * Sets an `HttpOnly`, `SameSite=Strict` cookie that expires after `seconds`. Pass 0 to remove the cookie. The cookie is
+ * marked `Secure` if the `Origin` header shows that the browser uses HTTPS, which also works behind a proxy that
+ * terminates TLS.
  */
 export function setCookie(call: Call, text: string, seconds: number, name = sessionCookie): void {
   const secure = call.header("origin")?.startsWith("https:") === true ? "; Secure" : "";

@@ -72,8 +72,9 @@ function differs(flags: SsoSettings, before: pb.SetSsoSettingsRequest, request: 
 }
 
 /**
- * Throws unless the caller may make this change. The provider decides who callers are, so only an admin of the whole
- * server can change it. Other callers can grant and withdraw only the roles that they have themselves.
+ * Throws unless the caller may make this change to the single sign-on settings. Only a server-wide admin can change the
+ * identity provider, because whoever controls the provider can sign in as any user. Other callers can change which
+ * roles a group gets, but only within the limits of their own access.
  */
 function assertMayChange(
   { guard, options }: RpcDeps,
@@ -93,8 +94,8 @@ function assertMayChange(
   guard.granting.assertMayGrantRoles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
   for (const grant of added) guard.granting.assertMayGrantToUsers(who, grant);
   if (who.overAll) return;
-  // Users lose the default role when a group gives them a role, and would then add their jobs in the caller's
-  // namespace.
+  // A user who gets a role through a group loses the default role. If the default role lets users write to another
+  // namespace, a new group role could therefore redirect their jobs into the caller's namespace.
   const { defaultRole } = guard.sso.settings;
   const usual = readGrant(defaultRole || "readonly");
   if (added.length > 0 && usual.role !== "readonly" && usual.namespace !== who.namespace)
@@ -106,7 +107,8 @@ function assertMayChange(
     if (role === "admin" || namespace !== who.namespace)
       throw forbidden(`Only an admin of the default namespace can remove the role "${grant}" from a group.`);
   }
-  // Users who lose their last role from a group get the default role.
+  // Users fall back to the default role when their groups no longer give them any role. Removing a group's last role
+  // therefore grants the default role, and the caller must be allowed to grant it.
   const losesAll = (group: string): boolean => rolesOf(now, group).size > 0 && rolesOf(next, group).size === 0;
   if (defaultRole === "" || defaultRole === "readonly" || !Object.keys(now).some(losesAll)) return;
   guard.granting.assertMayGrantRoles(who, [usual.role]);
@@ -127,7 +129,10 @@ function grantsOnlyIn(one: GroupRoles, other: GroupRoles): string[] {
   });
 }
 
-/** Adds the caller's namespace to new roles. A role without a namespace would apply in each user's own namespace. */
+/**
+ * Appends the caller's namespace to each newly granted role that has none, as in `role@namespace`. Without a namespace,
+ * the role would apply in whichever namespace each user belongs to.
+ */
 function inOwnNamespace({ namespace }: Principal, wanted: GroupRoles, now: GroupRoles): GroupRoles {
   return Object.fromEntries(
     Object.entries(wanted).map(([group, grants]) => {

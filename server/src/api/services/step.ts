@@ -11,7 +11,10 @@ import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import { toRpcError } from "../../util/messages.js";
 
-/** Returns what a retry would do with a job's steps, its error, or undefined if the job does not exist. */
+/**
+ * Returns which of a job's steps a retry would keep and which it would repeat. If the retry would be rejected, it
+ * returns that error instead. Returns undefined if the job does not exist.
+ */
 export function previewRetry(
   deps: RpcDeps,
   call: Call,
@@ -30,7 +33,8 @@ export function previewRetry(
 export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
   const rule = commandRule(Verb.SIGNAL);
   const signal = command(deps, StepService.method.signalJob);
-  // On a full disk, a large signal is treated like a new job: it is rejected unless the request is a retry.
+  // This variant of the command is used when the disk is too full for a large signal. Setting `addsJobs` applies the
+  // same rule as for new jobs: the request is rejected unless it is a retry of a request that has already succeeded.
   const signalIfRetried = command(deps, StepService.method.signalJob, {
     ...rule,
     validate(bytes, options) {
@@ -59,7 +63,8 @@ export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
         });
       const page = await withWarmValues(deps, readPage, (found) => found?.values ?? []);
       if (page === undefined) throw jobNotFound(jobId);
-      // Copying the messages reads their values, which must happen before the job can change.
+      // Steps and signals load their values lazily. Copying them loads the values now, before a later change to the job
+      // can erase them.
       return {
         ...page,
         steps: page.steps.map((one) => ({ ...one })),

@@ -30,7 +30,10 @@ import { callOf } from "../../util/call-context.js";
 import { timestamp, toRpcError } from "../../util/messages.js";
 import { checkByteLimits } from "./auth-checks.js";
 
-/** A page of 500 subscriptions of maximum size still fits into one response. */
+/**
+ * The maximum page size of `ListSubscriptions`. A full page fits into one response even if every subscription has the
+ * maximum size.
+ */
 const subscriptionsPerPageMax = 500;
 const intervalSecondsDefault = 5;
 
@@ -72,7 +75,10 @@ export const subscriptionService = (deps: RpcDeps): Handlers<typeof Subscription
 
 const notFound = (id: string) => rejected("NOT_FOUND", `subscription "${id}" not found`, { field: "id" });
 
-/** Removes the caller's namespace from a queue name. A subscription covers only one namespace, even for an admin. */
+/**
+ * Returns a queue name without its namespace prefix, and throws if the queue is not in the caller's namespace. A
+ * subscription can cover only one namespace, even if an admin creates it.
+ */
 function inOwnNamespace(call: Call, queue: string): string {
   const who = principalOf(call);
   const prefix = who?.prefix ?? "";

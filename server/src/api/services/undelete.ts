@@ -1,4 +1,5 @@
-// Tells `corvo undelete` which of a backup's jobs are gone. The engine checks that again when it adds them.
+// Tells `corvo undelete` which jobs from a backup no longer exist on the server. The engine repeats this check when the
+// jobs are restored.
 
 import { jobStateNames } from "@corvo/engine";
 import type { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
@@ -30,7 +31,10 @@ export const undeleteService = (deps: ServiceDeps): Handlers<typeof UndeleteServ
   },
 });
 
-/** Looks in all namespaces of the shard, because a job can have been moved. A job whose record is damaged still exists. */
+/**
+ * Returns the IDs in `ids` whose jobs still exist. It searches all namespaces of the shard, because a job may have been
+ * moved to another namespace. A job with a damaged archive record counts as existing.
+ */
 async function existingJobs({ replica: { engine, archive } }: ServiceDeps, ids: string[]): Promise<Set<string>> {
   const existing = new Set<string>();
   const finished = new Map<number, string>();

@@ -29,9 +29,12 @@ function parsePeriod(given: string): { period: string; ms: number } {
   return { period, ms };
 }
 
-/** Summing this many records takes about a millisecond, after which other requests get their turn. */
+/** While adding up usage, we yield to other requests after this many records, which take about a millisecond. */
 const rowsPerTurn = 2_000;
-/** The sum restarts when records are merged into coarser ones, which happens in a burst once a minute. */
+/**
+ * The maximum number of times that adding up usage may start over. It has to start over whenever the engine merges old
+ * usage records into longer time buckets, which happens in a burst once a minute.
+ */
 const restartsMax = 20;
 
 /** Sums the usage records, with pauses for other requests. */
@@ -82,7 +85,7 @@ export async function usageSummary(
 ): Promise<MessageInitShape<typeof GetUsageSummaryResponseSchema>> {
   const { engine } = deps.replica;
   const { period, ms } = parsePeriod(request.period);
-  // The field's options allow only the groupings and "none".
+  // The cast is safe, because validation has already checked that `group_by` is empty, "none" or a `UsageGrouping`.
   const by = ["", "none"].includes(request.groupBy) ? undefined : (request.groupBy as UsageGrouping);
   const toMs = Math.max(deps.clock.nowMs(), engine.logTimeMs);
   const { totals, groups } = await longRead(deps, call, () => sumUsage(deps, call, toMs - ms, by));

@@ -47,7 +47,9 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       };
       const nowMs = deps.nowMs();
       return withSecretOf(nowMs).catch((error) => {
-        // The first copy of a retried request may have arrived in the previous hour.
+        // The generated secret depends on the current hour. If this is a retry and the first attempt arrived in the
+        // previous hour, the secrets differ and the engine rejects the request. Try again with the previous hour's
+        // secret.
         if (error instanceof RpcError && error.reason === "REQUEST_ID_REUSED")
           return withSecretOf(nowMs - limits.requestIdKeepMs);
         throw error;
@@ -68,8 +70,8 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       assertMayChange(deps, callOf(context), request.id);
       return changes.testWebhook(request, context);
     },
-    // A retry would carry a different random secret, which the engine would reject as a reused request ID. The ID is
-    // therefore dropped.
+    // Each call proposes a new random secret, so the engine would see a retry as a different request that reuses the
+    // request ID, and reject it. We therefore clear the request ID.
     revealCallbackSecret: (request, context) =>
       changes.revealCallbackSecret({ ...request, initialSecret: newSecret(), requestId: "" }, context),
     listWebhookDeliveries({ id, state, limit }, context) {
@@ -88,7 +90,10 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
   };
 };
 
-/** Returns the copies that the other shards have of a server-wide webhook. Each shard delivers its own events. */
+/**
+ * Every shard keeps its own copy of a server-wide webhook, to deliver that shard's events. Returns the copies in all
+ * shards except shard 0, or an empty list if the webhook is not server-wide.
+ */
 function copiesOf({ shards }: ServiceDeps, { id, namespace }: WebhookRecord): { shard: Shard; hook: WebhookRecord }[] {
   if (namespace !== "") return [];
   return shards.slice(1).flatMap((shard) => {
@@ -97,7 +102,10 @@ function copiesOf({ shards }: ServiceDeps, { id, namespace }: WebhookRecord): { 
   });
 }
 
-/** Returns the webhooks that the caller may see. The counters of a server-wide one cover all shards. */
+/**
+ * Returns the webhooks that the caller may see. For a server-wide webhook, the delivery counters are summed over all
+ * shards.
+ */
 export function webhooksOf(deps: ServiceDeps, call: Call): WebhookRecord[] {
   return readsOf(deps, call)
     .webhooks()
@@ -111,7 +119,10 @@ export function webhooksOf(deps: ServiceDeps, call: Call): WebhookRecord[] {
     });
 }
 
-/** Redelivers the dead letters of a server-wide webhook in the other shards, and returns how many there were. */
+/**
+ * Retries a server-wide webhook's permanently failed deliveries in all shards except shard 0. Returns how many
+ * deliveries were retried.
+ */
 async function redeliverCopies(deps: ServiceDeps, call: Call, request: RedeliverWebhookRequest): Promise<number> {
   const copies = copiesOf(deps, webhookOf(deps, call, request.id));
   if (copies.length === 0) return 0;
@@ -179,8 +190,9 @@ function webhookOf(deps: ServiceDeps, call: Call, id: string): WebhookRecord {
 }
 
 /**
- * Generates a signing secret, which the deterministic engine cannot do. With a request ID, the secret is derived from that
- * ID, the sender and the hour, so that a retry is the same request and returns the same secret.
+ * Generates a webhook's signing secret. The engine cannot do this, because it must be deterministic. If the request has
+ * a request ID, the secret is derived from that ID, the caller and the hour of `atMs`. A retry then produces the same
+ * command and returns the same secret.
  */
 function generateSecret({ guard }: ServiceDeps, call: Call, request: SetWebhookRequest, atMs: number): string {
   const who = principalOf(call);

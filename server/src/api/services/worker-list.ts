@@ -63,7 +63,7 @@ export async function workerRows(
   return rows.sort((a, b) => b.lastHeartbeatMs - a.lastHeartbeatMs);
 }
 
-/** Returns the queues and patterns of a queue set that the caller may see. */
+/** Returns the queue names and patterns that a worker fetches from, leaving out any that the caller may not see. */
 function describe(selection: QueueSelection, { namespace }: ReportedWorker, who: Principal | undefined) {
   const queues = selection.names().filter((name) => mayKnowQueue(who, name));
   const seesWorker = who === undefined || who.seesAll || who.namespace === (namespace || defaultNamespace);

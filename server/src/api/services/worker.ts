@@ -1,4 +1,5 @@
-// The two methods of WorkerService that are not called for every job. All others are in `../native`.
+// Implements `EnqueueWebhook` and `GetServerInfo`. The other methods of `WorkerService` are performance-critical, and
+// are implemented in `../native`.
 
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { enqueueWebhookRule } from "@corvo/protocol";
