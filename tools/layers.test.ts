@@ -63,6 +63,7 @@ const realTime =
 
 /** The files that may use the real time although the server was given another clock, and why. */
 const realTimeFiles: Record<string, string> = {
+  "server/src/cluster/log-end.ts": "the time of the machine's boot follows from its real clock and its uptime",
   "server/src/config/options.ts": "chooses the default clock",
   "server/src/backup/continuous/upload-worker.ts": "limits the time of real uploads, in its own thread",
   "packages/transport/src/port.ts": "chooses the default clock",

@@ -1,5 +1,5 @@
 // Fills a server with data that uses every feature. When you add a table or a command to the engine, use it here.
-// releases.test.ts finishes the jobs, and has to work for the recordings of earlier releases too.
+// releases.system.test.ts finishes the jobs, and has to work for the recordings of earlier releases too.
 import { writeFileSync } from "node:fs";
 import { Undelete } from "@corvo/server";
 import type { TestServer } from "../../server/test/harness.js";

@@ -216,6 +216,6 @@ it("only admins create namespaces when the server has had 1,000", async () => {
   const jobs = Array.from({ length: 1000 }, (_, i) => ({ queue: `n${i}::q` }));
   expect((await post("/enqueue/batch", { jobs })).status).toBe(201);
   expect((await post("/namespaces", { name: "late" }, operator)).json.reason).toBe("QUOTA_EXCEEDED");
-  expect((await post("/namespaces", { name: "early" }, operator)).status).toBe(201);
+  expect((await post("/namespaces", { name: "early", restore: true }, operator)).status).toBe(201);
   expect((await post("/namespaces", { name: "late" })).status).toBe(201);
 });

@@ -102,8 +102,8 @@ test("a namespace keeps its shard and its jobs after it is deleted, and after a 
   await server.stop();
   server = await serveCodeq(testTokens, fourShards, server.dir);
   expect(warningsAboutShards(server.lines)).toEqual([]);
-  expect((await create({ name: "created", shard: 1 })).json.error).toContain("shard 2");
-  expect((await create({ name: "created" })).json.shard).toBe(2);
+  expect((await create({ name: "created", shard: 1, restore: true })).json.error).toContain("shard 2");
+  expect((await create({ name: "created", restore: true })).json.shard).toBe(2);
   expect(await placement(server)).toEqual(before);
   expect((await within(server, "created").take("mail")).job_id).toBe(id);
   await server.stop();

@@ -186,7 +186,7 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "1h",
     min: 1000,
     description:
-      "How often Corvo deletes batches and chains that are older than --retention. If a tenth of --retention is shorter, Corvo uses that interval instead. Expired jobs are deleted every second.",
+      "How often Corvo deletes batches and chains that are older than --retention. If a tenth of --retention is shorter than this, Corvo uses that interval instead. Expired jobs are deleted every second.",
   },
   {
     name: "erase-within",

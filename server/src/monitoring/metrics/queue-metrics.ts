@@ -63,7 +63,7 @@ const families = {
   corvo_queue_paused: ["gauge", "1 if the queue is paused, otherwise 0. Only the leader reports this."],
   corvo_queue_demand: [
     "gauge",
-    `Number of the queue's jobs that are running or could start now, which is the figure to scale workers on. Of the jobs with limits or a group that could start, it counts up to ${simulatedMax.perQueue}, or fewer if many queues have such a backlog. Only the leader reports this.`,
+    `Number of the queue's jobs that are running or could start now, which is the figure to scale workers on. Waiting jobs that have a limit or a group are counted up to ${simulatedMax.perQueue} per queue. That cap is lower if many queues have a backlog of such jobs. Only the leader reports this.`,
   ],
   corvo_queue_workers: [
     "gauge",
