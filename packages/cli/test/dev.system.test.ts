@@ -75,7 +75,7 @@ test("dev: a server with made-up contents, of which nothing is left", async () =
     expect((await corvo("wait", id)).out).toContain("completed");
   }
   const order = (await corvo("list", "--queue", "orders.fulfil", "-o", "name")).out.trim();
-  expect(await corvo("job signal", order, "delivered")).toMatchObject({ code: 0 });
+  expect(await corvo("job", "signal", order, "delivered")).toMatchObject({ code: 0 });
   expect((await corvo("wait", order)).out).toContain("completed");
   await corvo("key", "create", "root", "--role", "admin");
   await expect.poll(printed).toContain("the server now needs a key, so the sample workers stop");
