@@ -38,7 +38,7 @@
     - { verb: fail, bytes: 0, gives: { state: retrying, attempt: 1, errors: [{ error: "no" }] } }
     - { verb: fail, bytes: 30, gives: { state: retrying, attempt: 1, errors: [{ error: "no" }] } }
     - { verb: release, bytes: 0, gives: { state: pending, attempt: 0 } }
-    - { verb: step, bytes: 0, gives: { state: completed, attempt: 1 } }
+    - { verb: commit, bytes: 0, gives: { state: completed, attempt: 1 } }
   steps:
     - make: { queue: =q, is: active }
       as: job

@@ -86,7 +86,7 @@
       gives: { jobs: [{ payload: 1 }] }
 
 - name: "a real cost that is reported with {verb} corrects the debt"
-  each: [{ verb: ack }, { verb: fail }, { verb: step }]
+  each: [{ verb: ack }, { verb: fail }, { verb: commit }]
   steps:
     - *tokens
     - *twoJobs

@@ -50,7 +50,7 @@
       gives: { state: retrying }
 
 - name: "{verb} with the fence of a lease that somebody else has now"
-  each: [{ verb: ack }, { verb: fail }, { verb: release }, { verb: step }]
+  each: [{ verb: ack }, { verb: fail }, { verb: release }, { verb: commit }]
   steps:
     - enqueue: { queue: =q, payload: 1, options: { backoff: none } }
       as: job
@@ -90,8 +90,8 @@
     - { verb: release, is: pending }
     - { verb: release, is: retrying }
     - { verb: release, is: completed }
-    - { verb: step, is: pending }
-    - { verb: step, is: completed }
+    - { verb: commit, is: pending }
+    - { verb: commit, is: completed }
   steps:
     - make: { queue: =q, is: $is }
       as: job
@@ -105,7 +105,7 @@
     - { verb: ack, reason: $unknownClaim }
     - { verb: fail, reason: NOT_FOUND }
     - { verb: release, reason: $unknownClaim }
-    - { verb: step, reason: $unknownClaim }
+    - { verb: commit, reason: $unknownClaim }
   steps:
     - do: { verb: $verb, id: job_18000000000000000000000001, fence: "7", error: none }
       fails: $reason

@@ -106,7 +106,7 @@
       fails: INVALID_VALUE
 
 - name: "the state of the job comes before the fence of {verb}"
-  each: [{ verb: ack }, { verb: step }]
+  each: [{ verb: ack }, { verb: commit }]
   steps:
     - make: { queue: =q, is: active }
       as: job
@@ -117,7 +117,7 @@
       fails: WRONG_STATE
 
 - name: "a stale fence comes before the budget in {verb}"
-  each: [{ verb: ack }, { verb: step }]
+  each: [{ verb: ack }, { verb: commit }]
   steps:
     - budgets.set: { queue: =q, perJobUsd: 1, onExceed: reject }
     - make: { queue: =q, is: active }
@@ -128,7 +128,7 @@
       fails: BUDGET_EXCEEDED
 
 - name: "the state of the job comes before the budget in {verb}"
-  each: [{ verb: ack }, { verb: step }]
+  each: [{ verb: ack }, { verb: commit }]
   steps:
     - budgets.set: { queue: =q, perJobUsd: 1, onExceed: reject }
     - make: { queue: =q, is: active }
