@@ -28,9 +28,9 @@ const keysOf = ({ cluster }: ServerOptions) => (cluster.keys.length > 0 ? cluste
 /** What a waiting node reports about itself. A missing `shards` means one shard. */
 type WaitingNode = NodeInfo & { shards?: number };
 
-/** The leader's first line. */
+/** The first message that the leader sends to a waiting node, as one line of JSON. */
 interface Greeting {
-  /** The address at which the leader has reached the waiting node. */
+  /** The address that the leader used to connect to the waiting node, which saves it as its own peer address. */
   peerAddress: string;
   peerProtocol: number;
 }
@@ -58,7 +58,7 @@ export async function waitToBeAdded(
       try {
         const readLine = lineReader(socket);
         const { peerAddress, peerProtocol } = parseGreeting(await readLine());
-        // Otherwise this node would be added, and the first connection would then stop the older of the two.
+        // Nodes with different protocols must not share a cluster, because the older one stops when they connect.
         if (peerProtocol !== formats.peerProtocol) {
           const rejection = `Node ${options.nodeId} runs Corvo ${corvoVersion} with cluster protocol ${formats.peerProtocol}, but the cluster uses protocol ${peerProtocol}. Start the node with the version that the cluster runs.`;
           log.warn("a cluster of another Corvo version tried to add this node", { error: rejection });

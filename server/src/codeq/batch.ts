@@ -39,9 +39,10 @@ export async function executeBatch(
 const runningMax = 64;
 
 /**
- * Fills each undefined entry of `responses` by calling `respond` with its index, in order. Even a small item can cause
- * a whole job to be copied, so the items are scheduled fairly with other clients' reads. Throws if the caller has
- * disconnected.
+ * Processes the items of a batch that have no response yet, by calling `respond` with each item's index. The calls
+ * start in order, and up to `runningMax` run concurrently. Even a small item can be expensive, because it may copy a
+ * whole job, so each call waits for its turn in the read scheduler to avoid starving other clients. Throws if the
+ * caller has disconnected.
  */
 export async function completeRemaining<T>(
   { readTurns }: CodeqDeps,

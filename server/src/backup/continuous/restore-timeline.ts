@@ -128,8 +128,9 @@ export async function restoreTimeline(
     damagedObjects.push(...restore.damage.map(({ message }) => message));
     timeMs = Math.min(timeMs, restore.timeMs);
   }
-  // Long retries are turned off again, because `--restore-if-empty` next checks that no other server has written to the
-  // bucket. If that check waited out an outage, a running server that could not write would seem to be gone.
+  // Bucket requests must fail quickly again from here on. After the restore, `--restore-if-empty` checks that the
+  // previous server has written nothing new to the bucket. A bucket outage also blocks that server's writes, so a check
+  // that retried until the outage ended could wrongly conclude that the server had stopped, and take over its backup.
   bucket.isPatient = false;
   if (shards > 1) await noteShards(root, shards);
   if (request.atMs === undefined) await noteSource(root, restored);

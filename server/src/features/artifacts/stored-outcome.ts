@@ -16,8 +16,8 @@ export interface Outcome {
   result?: string;
   error?: string;
   /**
-   * The artifacts of a failed or imported task. A completed job's artifacts are not stored here, but in the job's own
-   * `artifacts` field.
+   * The artifacts of a job that failed or was imported from codeQ. When a worker completes a job in Corvo, the
+   * artifacts are stored in the job's own `artifacts` field instead.
    */
   artifacts?: StoredArtifact[];
 }
