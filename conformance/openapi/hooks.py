@@ -63,6 +63,8 @@ def filter_failure(context, failure, case, response):
     error = response.json()
     if error["code"] == "JOIN_ERROR":
         return False  # whether a node can join depends on the network
+    if "at least one limit is required" in error["error"] or "would turn signing off" in error["error"]:
+        return False  # whether the request updates a budget or a signed webhook depends on earlier requests
     if error["error"].startswith("The cursor is not valid"):
         return False  # a search's cursor must come from an earlier response
     if error.get("field") == "copies" and "is damaged" in error["error"]:

@@ -167,6 +167,8 @@ const errorsOfValidRequests = [
   /^(?!PARSE|VALIDATION)\w+_ERROR .*(not found|not active|cannot be \w+ from|is not an agent job|no longer has this name)/,
   // No schema knows the limits of the running job that a request names.
   /does not use the limit /,
+  // An update of a budget can omit its limits, but a new budget cannot.
+  /at least one limit is required/,
   // Whether a node can join depends on the network.
   /^JOIN_ERROR /,
   // JSON Schema cannot compare two fields, or two parameters.

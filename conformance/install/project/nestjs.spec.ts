@@ -97,7 +97,7 @@ test("workers start after every module's hooks, and drain before any provider is
   const thrice = (text: string) => [text, text, text];
   expect(log).toEqual([...thrice("ready"), "run", "job", ...["listener", "destroyed", "shut down"].flatMap(thrice)]);
   expect((await server.client.job(id)).state).toBe("completed");
-  expect(app.get(CorvoClient).closed).toBe(true);
+  await expect(app.get(CorvoClient).job(id)).rejects.toThrow("the client was closed");
 });
 
 test("each job gets its own request-scoped and transient providers", async () => {
@@ -237,7 +237,7 @@ test("a test can replace the client, and workers start only if it is a real one"
     else expect(run).not.toHaveBeenCalled();
     await app.close();
   }
-  expect(server.client.closed).toBe(false);
+  await server.client.serverInfo(); // Nest has not closed a client that it does not own.
 });
 
 test("a mistake in the configuration keeps the application from starting", async () => {

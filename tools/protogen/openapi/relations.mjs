@@ -5,7 +5,6 @@ import { builtInRoles } from "../../../packages/transport/src/descriptors/access
 import { durationOrEmpty } from "./formats.mjs";
 
 const given = (name) => ({ properties: { [name]: { type: "string", minLength: 1 } }, required: [name] });
-const amount = (name) => ({ properties: { [name]: { type: "number" } }, required: [name] });
 const implies = (condition, then) => ({ if: condition, then });
 const when = (field, value, then) => implies({ properties: { [field]: { const: value } }, required: [field] }, then);
 const whenGiven = (field, then) =>
@@ -161,7 +160,12 @@ export const relations = {
   JobEnding: [whenGiven("result", { properties: { state: { const: "completed" } } })],
   SetBudgetRequest: [
     { anyOf: [{ properties: { scope: { const: "global" } } }, given("target")] },
-    { anyOf: [amount("daily_usd"), amount("per_job_usd")] },
+    when("remove_daily_usd", true, { properties: { daily_usd: { type: "null" } } }),
+    when("remove_per_job_usd", true, { properties: { per_job_usd: { type: "null" } } }),
+  ],
+  SetWebhookRequest: [
+    when("remove_secret", true, { properties: { secret: noText, generate_secret: { not: { const: true } } } }),
+    when("all_queues", true, { properties: { queues: noItems } }),
   ],
   SetSsoSettingsRequest: [when("provider", "oidc", { allOf: [given("oidc_issuer_url"), given("oidc_client_id")] })],
   BulkRequest: [
