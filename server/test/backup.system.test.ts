@@ -248,7 +248,7 @@ it("Corvo's JSON: all jobs, with and without documents; every one comes back as 
   expect(json.queues.map((queue: { name: string }) => queue.name).sort()).toEqual(["mail", "slow", "work"]);
   const target = await serve(withoutSearch);
   const answer = await target.rest.post("admin/restore", json);
-  const warnings = ["earlier attempts", "held", "the queue's pause state"].map((words) =>
+  const warnings = ["earlier attempts", "held", "concurrency limit", "paused here too"].map((words) =>
     expect.stringContaining(words),
   );
   expect(answer.json).toEqual({
@@ -278,7 +278,9 @@ it("Corvo's JSON with states: finished jobs do not run again, scheduled ones kee
   json.jobs.push({ queue: "by-hand" }); // without a state
   const target = await serve(withoutSearch);
   const path = "admin/restore?state=pending,active,retrying,scheduled";
-  const warnings = ["earlier attempts", "the queue's pause state"].map((words) => expect.stringContaining(words));
+  const warnings = ["earlier attempts", "concurrency limit", "paused here too"].map((words) =>
+    expect.stringContaining(words),
+  );
   const answer = { status: "ok", restored_jobs: 5, skipped_jobs: 4, namespace: "default", warnings };
   expect((await target.rest.post(`${path}&validate_only=true`, json)).json).toEqual(answer);
   expect((await target.rest.get("queues")).json).toEqual([]);

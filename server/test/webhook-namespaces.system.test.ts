@@ -186,7 +186,7 @@ describe.each(layouts)("a webhook of a namespace, $name", (layout) => {
       (
         await server.rest.post(
           "webhooks",
-          { id, url: `${receivers.acme.url}/two`, enabled: true, retry_limit: 1, queues: ["work"] },
+          { id, url: `${receivers.acme.url}/two`, enabled: true, retry_limit: 1, events: ["*"], queues: ["work"] },
           keys.acme,
         )
       ).json,
