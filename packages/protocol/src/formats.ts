@@ -22,6 +22,8 @@ export const formats = {
   cliSettings: 1,
 } as const;
 
+const firstRelease = "0.5.0";
+
 /** Builds before the first release changed their formats without changing a version, so nothing of theirs can be read. */
 export const isPrerelease = (version: string): boolean => /^0\.[0-4]\./.test(version);
 
@@ -45,7 +47,7 @@ export class OtherVersion extends Error {
   constructor(readonly mismatch: VersionMismatch) {
     const { subject, unit, found, supported, writtenBy } = mismatch;
     const isNewer = found > supported;
-    const writer = writtenBy ? `Corvo ${writtenBy}` : isNewer ? "a newer version" : "a version before 0.5.0";
+    const writer = writtenBy ? `Corvo ${writtenBy}` : isNewer ? "a newer version" : `a version before ${firstRelease}`;
     super(
       `This version of Corvo is too ${isNewer ? "old" : "new"} for ${subject}: ${writer} wrote it with ${unit} ${found}, but Corvo ${corvoVersion} supports ${unit} ${supported}. The data is unharmed.`,
     );
