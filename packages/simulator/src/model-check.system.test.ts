@@ -56,7 +56,7 @@ const usual = [
 const rare = [
   "over budget ack",
   "over budget heartbeat",
-  "full step",
+  "full commit",
   "full replay",
   "full frame",
   "chain exited",
