@@ -259,7 +259,7 @@ func TestSearchBulkAndExplain(t *testing.T) {
 	if err != nil || preview.Eligible != 250 {
 		t.Fatal(preview, err)
 	}
-	done, err := admin.New(client).Search.Bulk(ctx, admin.BulkCancel, admin.BulkTarget{Token: preview.Token})
+	done, err := admin.New(client).Search.Bulk(ctx, admin.BulkCancel, admin.BulkTarget{Jobs: preview})
 	if err != nil || done.Affected != 250 {
 		t.Fatal(done, err)
 	}

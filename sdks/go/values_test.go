@@ -155,12 +155,14 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 	search, filter, none := admin.New(client).Search, admin.JobFilter{Queue: corvo.Ptr(queue)}, corvo.Ptr[int64](0)
 	for reason, targets := range map[corvo.Reason][]admin.BulkTarget{
 		corvo.InvalidArgument: {
-			{Filter: admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{}}},
-			{Filter: admin.JobFilter{Queue: corvo.Ptr(queue), Tags: map[string]string{}}},
-			{Filter: admin.JobFilter{Queue: corvo.Ptr(queue), Group: corvo.Ptr("")}},
-			{Filter: filter, ExpectedCount: corvo.Ptr[int64](-1)},
+			{Jobs: admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{}}},
+			{Jobs: admin.JobFilter{Queue: corvo.Ptr(queue), Tags: map[string]string{}}},
+			{Jobs: admin.JobFilter{Queue: corvo.Ptr(queue), Group: corvo.Ptr("")}},
+			{Jobs: filter, ExpectedCount: corvo.Ptr[int64](-1)},
+			{Jobs: admin.BulkPreview{}},
+			{},
 		},
-		corvo.ScopeChanged: {{Filter: filter, ExpectedCount: none}, {JobIDs: []string{added.ID}, ExpectedCount: none}},
+		corvo.ScopeChanged: {{Jobs: filter, ExpectedCount: none}, {Jobs: admin.JobIDs{added.ID}, ExpectedCount: none}},
 	} {
 		for _, target := range targets {
 			if _, err := search.Bulk(within(t), admin.BulkCancel, target); !errors.Is(err, reason) {
@@ -168,12 +170,12 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 			}
 		}
 	}
-	noIDs := admin.BulkTarget{JobIDs: []string{}, Filter: filter}
+	noIDs := admin.BulkTarget{Jobs: admin.JobIDs(nil)}
 	if done, err := search.Bulk(within(t), admin.BulkCancel, noIDs); err != nil || done.Affected != 0 {
 		t.Errorf("an empty list of IDs: %+v, %v", done, err)
 	}
 	for name, count := range map[string]int64{queue + ".unused": 0, queue: 1} {
-		target := admin.BulkTarget{Filter: admin.JobFilter{Queue: corvo.Ptr(name)}, ExpectedCount: &count}
+		target := admin.BulkTarget{Jobs: admin.JobFilter{Queue: corvo.Ptr(name)}, ExpectedCount: &count}
 		if done, err := search.Bulk(within(t), admin.BulkCancel, target); err != nil || done.Affected != count {
 			t.Errorf("%s: %+v, %v", name, done, err)
 		}

@@ -96,14 +96,32 @@ const (
 	BulkReject         BulkAction = "reject"
 )
 
-// BulkTarget selects the jobs of a bulk action: by their IDs, by the token of a preview, or by a filter.
+// Selection selects the jobs of a bulk action in exactly one way. It is a [JobFilter] with at least one condition, a
+// list of [JobIDs], or the [BulkPreview] from [Search.Preview]. If you have stored only a preview's token, use
+// BulkPreview{Token: token}.
+type Selection interface {
+	addTo(check *convert.Check, request *corvov1.BulkRequest)
+}
+
+// JobIDs selects the jobs with these IDs. An empty or nil list selects no jobs.
+type JobIDs []string
+
+func (ids JobIDs) addTo(_ *convert.Check, request *corvov1.BulkRequest) { request.JobIds = ids }
+
+func (filter JobFilter) addTo(check *convert.Check, request *corvov1.BulkRequest) {
+	request.Filter = encodeJobFilter(check, filter)
+}
+
+func (preview BulkPreview) addTo(check *convert.Check, request *corvov1.BulkRequest) {
+	if request.Token = preview.Token; request.Token == "" {
+		check.Report(bridge.Invalid("token", "is empty; pass the result of Search.Preview"))
+	}
+}
+
+// BulkTarget has the jobs of a bulk action, and the action's options.
 type BulkTarget struct {
-	// JobIDs takes precedence over Token, and Token takes precedence over Filter. A slice that is empty but not nil
-	// selects no jobs.
-	JobIDs []string
-	Token  string
-	// Filter selects all matching jobs. It needs at least one condition.
-	Filter JobFilter
+	// Jobs selects the jobs, and is required.
+	Jobs Selection
 	// ExpectedCount is a safety check: the call fails with [corvo.ScopeChanged] if a different number of jobs matches. Set
 	// it with [corvo.Ptr]. With 0, the call fails if any job matches. If it is nil, the number is not checked.
 	ExpectedCount *int64
@@ -113,7 +131,7 @@ type BulkTarget struct {
 	Priority corvo.Priority
 	// Force makes [BulkCancel] stop jobs with steps at once. Default: their handlers can undo their steps first.
 	Force bool
-	// Unchanged skips the jobs that have started, finished or changed their state since the preview. It needs Token.
+	// Unchanged skips the jobs that have started, finished or changed their state since the preview. Jobs must be a preview.
 	Unchanged bool
 	// Spread distributes the action evenly over this time, at most 24h, in the background. Default: as fast as possible.
 	Spread time.Duration
@@ -129,25 +147,21 @@ type BulkTarget struct {
 func (s *Search) Bulk(
 	ctx context.Context, action BulkAction, target BulkTarget, options ...corvo.CallOption,
 ) (BulkResult, error) {
+	if target.Jobs == nil {
+		return BulkResult{}, bridge.Invalid("jobs", "is required; set it to a JobFilter, JobIDs or a BulkPreview")
+	}
 	request := &corvov1.BulkRequest{
-		Action: string(action), JobIds: target.JobIDs,
-		MoveToQueue: target.MoveTo, Priority: string(target.Priority), Async: target.Background,
+		Action: string(action), MoveToQueue: target.MoveTo, Priority: string(target.Priority), Async: target.Background,
 		Unchanged: target.Unchanged, Force: target.Force,
 	}
 	check := new(convert.Check)
 	request.SpreadMs = convert.DurationIn[int64](check, "spread", target.Spread, time.Millisecond)
-	switch {
-	case target.JobIDs != nil:
-	case target.Token != "":
-		request.Token = target.Token
-	default:
-		request.Filter = encodeJobFilter(check, target.Filter)
-	}
+	target.Jobs.addTo(check, request)
 	check.Report(bridge.CheckPriority(request.Priority))
 	if target.ExpectedCount != nil {
 		request.ExpectedCount = check.Between("expected_count", *target.ExpectedCount, 0, math.MaxInt32)
 		if request.ExpectedCount == 0 && check.Err == nil {
-			check.Report(s.expectNoJobs(ctx, request, target.Filter))
+			check.Report(s.expectNoJobs(ctx, request))
 		}
 	}
 	response, err := checkedCall(ctx, s.c, check, s.c.rpc.bulk.Bulk, request, options...)
@@ -156,10 +170,11 @@ func (s *Search) Bulk(
 
 // expectNoJobs checks an expected count of 0, which the server takes for no check. It replaces the request's filter
 // with a preview, so that jobs that start to match after the check stay unchanged.
-func (s *Search) expectNoJobs(ctx context.Context, request *corvov1.BulkRequest, filter JobFilter) error {
+func (s *Search) expectNoJobs(ctx context.Context, request *corvov1.BulkRequest) error {
 	count := int64(len(request.JobIds))
 	if request.Filter != nil {
-		preview, err := s.Preview(ctx, BulkAction(request.Action), filter)
+		preview, err := checkedCall(ctx, s.c, new(convert.Check), s.c.rpc.bulk.PreviewBulk,
+			&corvov1.PreviewBulkRequest{Action: request.Action, Filter: request.Filter})
 		if err != nil {
 			return err
 		}

@@ -221,14 +221,11 @@ type BulkResult struct {
 func (c *Client) Bulk(request BulkRequest) (*BulkResult, error) {
 	return do(c, func(ctx context.Context) (*BulkResult, error) {
 		target := admin.BulkTarget{
-			JobIDs: request.JobIDs, MoveTo: request.MoveToQueue, Priority: corvo.Priority(request.Priority),
+			Jobs: admin.JobIDs(request.JobIDs), MoveTo: request.MoveToQueue, Priority: corvo.Priority(request.Priority),
 			Background: request.Async,
 		}
-		if request.Filter != nil {
-			target.Filter = request.Filter.filter()
-			if len(request.JobIDs) == 0 {
-				target.JobIDs = nil // Corvo 0.3 uses the filter if there are no IDs.
-			}
+		if request.Filter != nil && len(request.JobIDs) == 0 {
+			target.Jobs = request.Filter.filter() // Corvo 0.3 uses the filter if there are no IDs.
 		}
 		done, err := c.admin().Search.Bulk(ctx, admin.BulkAction(request.Action), target)
 		return &BulkResult{done.Affected, done.TaskID}, err

@@ -158,6 +158,11 @@ async def test_bulk_with_an_empty_condition_or_a_wrong_count_changes_nothing(cli
             await search.bulk("cancel", empty)
     with pytest.raises(ValueError, match=r"namespace .* is empty"):
         corvo.connect(namespace="")
+    unset = corvo.admin.JobFilter(queue=queue, group=None)
+    for action in (search.bulk, search.preview):
+        with pytest.raises(ValueError, match="group is None, which would match everything"):
+            await action("cancel", unset)
+    assert (await search.page(unset)).total == 1
     jobs = corvo.admin.JobFilter(queue=queue)
     preview = await search.preview("cancel", jobs)
     selections: list[corvo.admin.JobFilter | list[str] | corvo.admin.BulkPreview] = [jobs, [added.id], preview]

@@ -69,6 +69,10 @@ it("a bulk action with an empty condition or a wrong expected count changes noth
     await expect(corvo.search.bulk("cancel", { ...filter, state: ["pending"], ...empty })).rejects.toThrow(
       `Invalid ${Object.keys(empty)[0]}: an empty value would match everything.`,
     );
+  const unset = { queue: process.env.UNSET_QUEUE, state: ["pending"] } as const;
+  await expect(corvo.search.bulk("cancel", unset)).rejects.toThrow("Invalid queue: undefined would match everything.");
+  await expect(corvo.search.preview("cancel", unset)).rejects.toThrow("Invalid queue: undefined");
+  expect((await corvo.search.page({ ...filter, group: undefined })).jobs).toHaveLength(1);
   for (const expectedCount of [0, 2])
     for (const which of [filter, [id], await corvo.search.preview("cancel", filter)])
       await expect(corvo.search.bulk("cancel", which, { expectedCount })).rejects.toMatchObject({

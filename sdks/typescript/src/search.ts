@@ -10,6 +10,7 @@ import {
   checkedPriority,
   checkedType,
   checkedWord,
+  withoutUndefined,
 } from "./conversions.js";
 import { decodeBulkResult, decodeFoundJobs, encodeJobFilter } from "./converters.gen.js";
 import { CorvoError, reportDamaged } from "./errors.js";
@@ -124,8 +125,7 @@ export class Search extends SearchBase {
    * Applies an action to the jobs that are selected by a filter, a list of IDs, or a token from `preview`. More than
    * 10,000 jobs are processed in the background, and `task` reports the progress.
    *
-   * An empty string, list or object in the filter throws a `RangeError`. A condition that is `undefined` counts as left
-   * out, so check values from `process.env` before you use them.
+   * A condition that is `undefined`, or an empty string, list or object, throws a `RangeError`.
    *
    * With `validateOnly()`, the request is only checked, and `affected` is always 0. Use `preview` to count the jobs.
    */
@@ -168,5 +168,5 @@ export class Search extends SearchBase {
 
 function selection(which: Selection) {
   if (Array.isArray(which)) return { jobIds: [...which] };
-  return "token" in which ? { token: which.token } : { filter: encodeJobFilter(which as JobFilter) };
+  return "token" in which ? { token: which.token } : { filter: encodeJobFilter(withoutUndefined(which as JobFilter)) };
 }

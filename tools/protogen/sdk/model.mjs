@@ -124,6 +124,9 @@ export function buildModel(schema) {
       zeroIsUnset: sdk.zeroIsUnset,
       goDisabledDoc: sdk.goDisabledDoc,
       shape: field.fieldKind,
+      /** The field is the filter of a change, so a condition that is given without a value is an error. */
+      rejectsUnset: rules.notEmpty && field.fieldKind === "message",
+      isCondition: filters.has(field.parent),
       rejectsEmpty:
         (rules.notEmpty || filters.has(field.parent)) &&
         !codec.isConverted &&

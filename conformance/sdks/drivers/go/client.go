@@ -311,9 +311,11 @@ var clientVerbs = map[string]clientVerb{
 		return object{"ids": ids}, nil
 	},
 	"bulk": func(ctx context.Context, c *corvo.Client, a args) (any, error) {
-		done, err := admin.New(c).Search.Bulk(ctx, admin.BulkAction(a.Action), admin.BulkTarget{
-			JobIDs: a.IDs, Filter: a.filter(), MoveTo: a.MoveToQueue, Priority: a.Priority,
-		})
+		target := admin.BulkTarget{Jobs: a.filter(), MoveTo: a.MoveToQueue, Priority: a.Priority}
+		if a.IDs != nil {
+			target.Jobs = admin.JobIDs(a.IDs)
+		}
+		done, err := admin.New(c).Search.Bulk(ctx, admin.BulkAction(a.Action), target)
 		return encoded(done), err
 	},
 	"budgets.set": nothing(func(ctx context.Context, c *corvo.Client, a args) error {

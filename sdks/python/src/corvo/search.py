@@ -8,7 +8,7 @@ from typing import Literal, get_args
 from corvo.v1 import bulk_pb2, search_pb2 as pb
 
 from .calls_gen import SearchBase
-from .conversions import items, one_of, whole
+from .conversions import items, one_of, whole, without_none
 from .errors import WrongStateError, report_damaged
 from .types_gen import (
     BulkAction,
@@ -93,8 +93,8 @@ class Search(SearchBase):
         With `validate_only()`, the request is only checked, and `affected` is always 0. Use `preview` to count jobs.
 
         Args:
-            which: A filter, a list of job IDs, or the result of `preview`. An empty string, list or dict in the filter
-                raises `ValueError`. A condition that is None counts as left out, so check values from `os.getenv`.
+            which: A filter, a list of job IDs, or the result of `preview`. A condition that you have set to None, or
+                to an empty string, list or dict, raises `ValueError`.
             move_to: The target queue for the action `move`.
             priority: The new priority for the action `change_priority`.
             expected_count: A safety check. The call fails with `SCOPE_CHANGED` if a different number of jobs matches.
@@ -117,7 +117,7 @@ class Search(SearchBase):
             force=force,
             priority=None if priority is None else one_of("priority", priority, get_args(Priority)),
             expected_count=expected_count,
-            filter=encode_job_filter(which) if isinstance(which, JobFilter) else None,
+            filter=encode_job_filter(without_none(which)) if isinstance(which, JobFilter) else None,
             token=which.token if isinstance(which, BulkPreview) else "",
             job_ids=() if isinstance(which, (JobFilter, BulkPreview)) else items("which", which),
         )
