@@ -31,6 +31,7 @@ test.each([
   ["webhook set https://example.com --secret ''", "--secret is empty"],
   ["webhook redeliver wh_1 ''", "<event> is empty"],
   ["--server '' bench", "--server is empty"],
+  ["enqueue pay --unique-key ''", "--unique-key is empty"],
   ["clear '' --yes", "<queue> is empty"],
 ])("corvo %s is a usage error, and sends nothing", async (line, error) => {
   expect(await fake.corvo(line)).toMatchObject({ code: 2, err: expect.stringContaining(error) });
@@ -63,7 +64,7 @@ test.each([
 });
 
 test("the harmless empty values of Corvo 0.3 are accepted", async () => {
-  await corvo("enqueue q {} --priority= --unique-key= --scheduled-at= --tags= --parent-id= --agent-iteration-timeout=");
+  await corvo("enqueue q {} --priority= --scheduled-at= --tags= --parent-id= --agent-iteration-timeout=");
   await corvo("search --sort= --order= --api-key=");
   await corvo("usage --group-by=");
   await corvo("budget delete global ''");

@@ -28,7 +28,6 @@ const optionFlags = new RequestFlags(methods.enqueue.fields, {
   overrides: {
     // Scripts written for Corvo 0.3 pass other priorities, which the server accepts with a warning.
     priority: { flag: "priority <name>", words: undefined, mayBeEmpty: true },
-    unique_key: { mayBeEmpty: true },
     "agent.iteration_timeout": { mayBeEmpty: true },
     // In Corvo 0.3, the default of this flag was -1, which means that it is not set.
     max_retries: {
