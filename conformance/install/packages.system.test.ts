@@ -124,7 +124,7 @@ test.runIf(!isLinuxX64 || longProof)("@corvo/cli for this machine keeps jobs thr
   await packAll(folder, { only: ["cli"], fast: true, platform: ownPlatform });
   await npmInstall(project, fs.globSync(join(folder, "*.tgz")));
   const env = { CORVO_CACHE_DIR: newFolder(), PATH: dirname(process.execPath) };
-  for (const store of ["segments", "level"])
+  for (const store of process.platform === "darwin" ? ["segments"] : ["segments", "level"])
     await expectJobsToSurviveKill([join(project, "node_modules/.bin/corvo")], env, store);
 });
 
@@ -245,12 +245,12 @@ describe.runIf(isLinuxX64)("the packages", () => {
       launcher = join(project, "node_modules/.bin/corvo");
     });
 
-    test("keeps jobs through a kill", () => expectJobsToSurviveKill([launcher], env, "segments"));
-
-    test.each(scaled(["level"], ["level", "segments"]))(
-      "keeps jobs through a kill with the fallbacks for macOS, and the store %s",
-      (store) => expectJobsToSurviveKill([launcher], onMacOs, store),
+    test.each(scaled(["level"], ["level", "segments"]))("keeps jobs through a kill with the store %s", (store) =>
+      expectJobsToSurviveKill([launcher], env, store),
     );
+
+    test("keeps jobs through a kill with the fallbacks for macOS", () =>
+      expectJobsToSurviveKill([launcher], onMacOs, "segments"));
 
     test("serves the test helpers, and has the command codeq and the addons for Alpine", async () => {
       fs.writeFileSync(join(project, "example.mjs"), testingExample);

@@ -155,7 +155,7 @@ describe.each([
   });
 });
 
-test("one shard of another version keeps all shards closed", async () => {
+test.skipIf(process.platform === "darwin")("one shard of another version keeps all shards closed", async () => {
   const { data } = newest("two-shards-level");
   changeIdentity(join(data, "shard-01", "identity"), { engineLevel: engineLevel + 1 });
   const before = checksums(data);

@@ -3,6 +3,7 @@ import { totalmem } from "node:os";
 import { join } from "node:path";
 import { systemClock } from "@corvo/protocol";
 import { beforeAll, describe, expect, it } from "vitest";
+import { pretendPlatform } from "../../tools/testing/pretend-platform.js";
 import { codeqDefaults } from "../src/config/codeq/settings.js";
 import { environmentName } from "../src/config/flag.js";
 import { type GivenFlags, OptionError, resolveServerOptions, serverFlags } from "../src/index.js";
@@ -189,7 +190,6 @@ describe("settings", () => {
     ["durable", "false", { durable: false }],
     ["durable", "0", { durable: false }],
     ["no-compression", "false", { compression: true }],
-    ["raft-store", "level", { logBackend: "level" }],
     ["snapshot-threshold", "10", { snapshotThresholdEntries: 10, snapshotLogBytesMin: 0 }],
     ["snapshot-threshold", "4096", { snapshotThresholdEntries: 4096, snapshotLogBytesMin: 0 }],
     ["snapshot-log-min", "1MiB", { snapshotThresholdEntries: 4096, snapshotLogBytesMin: 1024 * 1024 }],
@@ -200,6 +200,14 @@ describe("settings", () => {
   ])("--%s %s", (flag, value, settled) => {
     expect(resolve({ [flag]: value })).toMatchObject(settled);
   });
+});
+
+it("--raft-store level is rejected on macOS only", () => {
+  pretendPlatform("linux");
+  expect(resolve({ "raft-store": "level" }).logBackend).toBe("level");
+  pretendPlatform("darwin");
+  expect(complaint({ "raft-store": "level" })).toMatch(/^--raft-store: level is not supported on macOS.*use segments/);
+  expect(resolve({ "raft-store": "pebble" }).logBackend).toBe("segments");
 });
 
 describe("a wrong value is named with its flag", () => {

@@ -19,7 +19,7 @@ async function killAndCheck(): Promise<void> {
     const cleanUp = cleanUpFromHere();
     const [dir, history, random] = [temporaryDirectory(), new History(), generator(seed)];
     const again = `${scaleVariables}CORVO_SEED=${seed} npx vitest run conformance/test/kill/kill`;
-    const flags = { "raft-store": seed % 3 === 0 ? "level" : "segments" };
+    const flags = { "raft-store": seed % 3 === 0 && process.platform !== "darwin" ? "level" : "segments" };
     for (let i = 0; i < killsPerSeed; i++) {
       // Some servers live long enough to expire jobs and to compact their segments.
       const afterMs = proving && i % 3 === 2 ? 1000 + random() * 3000 : 0;

@@ -69,7 +69,7 @@ export const serverFlags: readonly ServerFlag[] = [
     kind: "text",
     default: "segments",
     description:
-      "Storage backend for the Raft log: segments (Corvo's own files) or level (LevelDB). The values bolt, badger and pebble are aliases for segments.",
+      "Storage backend for the Raft log: segments (Corvo's own files) or level (LevelDB, which is not supported on macOS). The values bolt, badger and pebble are aliases for segments.",
     oneOf: ["segments", "level", "bolt", "badger", "pebble"],
   },
   {

@@ -277,6 +277,9 @@ function readValues(
   if (conflict !== undefined) wrong.push(conflict);
   if (wrong.length === 0) wrong.push(...wrongMemory(values), ...wrongBackup(values, named));
   wrong.push(...wrongTls(values));
+  // LevelDB syncs with fsync, which leaves the data in the drive's cache on macOS.
+  if (values["raft-store"] === "level" && process.platform === "darwin")
+    wrong.push(["raft-store", "level is not supported on macOS, where a power cut could damage its log; use segments"]);
   if (wrong.length === 0) wrong.push(...wrongSso(values));
   const hasValue = (name: string): boolean => named.has(name) && !empty.some(([flag]) => flag.name === name);
   for (const [flag, source] of empty)

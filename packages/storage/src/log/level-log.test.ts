@@ -1,8 +1,7 @@
 import { cp, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, describe, expect, it, vi } from "vitest";
-import { pretendPlatform } from "../../../../tools/testing/pretend-platform.js";
+import { afterEach, describe, expect, it } from "vitest";
 import { sampleIdentity, seededRandom } from "../../test/exercise.js";
 import { assertEntries, exerciseLogStore, readAll, sampleEntries } from "../../test/exercise-log-store.js";
 import { nodeDisk } from "../disk/node-disk.js";
@@ -32,18 +31,6 @@ exerciseLogStore(
 );
 
 describe("level log", () => {
-  it("on macOS, an append succeeds only if Node has flushed the drive's cache", async () => {
-    const { options } = await made();
-    const log = await openLevelLog(options);
-    pretendPlatform("darwin");
-    await log.append({ entries: sampleEntries(1, 1, 1, 200) });
-    const file = await options.disk.open("log-level/CURRENT", "read");
-    vi.spyOn(file, "sync").mockRejectedValue(new Error("the flush failed"));
-    vi.spyOn(options.disk, "open").mockResolvedValueOnce(file);
-    await expect(log.append({ entries: sampleEntries(2, 2, 1, 200) })).rejects.toThrow("the flush failed");
-    await log.close().catch(() => {});
-  });
-
   it("one flipped bit in LevelDB's files is refused or harmless, and never loses or alters an entry", async () => {
     const { root, options } = await made();
     const log = await openLevelLog(options);

@@ -197,7 +197,6 @@ export class LevelLog implements LogStore, SpaceReserve {
     try {
       await this.#commits.alone(async () => {
         await this.database.batch([metaPut({ ...this.#meta, sealed: true }, this.#seed)], { sync: true });
-        await finishSync(this.options);
         await this.hardStateFile.flush();
       });
     } finally {
@@ -252,20 +251,9 @@ export class LevelLog implements LogStore, SpaceReserve {
   async #putMeta(changed: Meta, operations: Operation[]): Promise<void> {
     const meta = { ...changed, writes: this.#meta.writes + 1 };
     await this.database.batch([...operations, metaPut(meta, this.#seed)], { sync: this.#durable });
-    if (this.#durable) await finishSync(this.options);
     this.#meta = meta;
     if (this.#durable) this.hardStateFile.logSynced(markOf(meta));
   }
-}
-
-/**
- * Makes what LevelDB has synced durable. On macOS, its fsync leaves the data in the drive's cache. Node syncs with
- * F_FULLFSYNC there, which flushes that whole cache, so it is enough to sync any file on the same drive.
- */
-async function finishSync({ disk }: LevelLogOptions): Promise<void> {
-  if (process.platform !== "darwin") return;
-  const file = await disk.open(`${name}/CURRENT`, "read");
-  await file.sync().finally(() => file.close());
 }
 
 /** Creates an empty log. */
@@ -276,7 +264,6 @@ export async function createLevelLog(options: LevelLogOptions): Promise<void> {
   await database.clear();
   await database.batch([metaPut(emptyMeta, levelSeed(options.identity))], { sync: true });
   await database.close();
-  await finishSync(options);
   await HardStateFile.create(options);
 }
 
@@ -295,8 +282,6 @@ export async function openLevelLog(options: LevelLogOptions): Promise<LevelLog> 
     if (lost !== undefined && options.acceptLostEnd !== true) throw lost;
     if (sealed) await database.batch([metaPut({ ...meta, sealed: false }, seed)], { sync: true });
     await database.clear({ gte: entryKey(0), lt: entryKey(firstIndex) }); // An interrupted drop may have left these.
-    // LevelDB has synced everything that it found while it opened.
-    await finishSync(options);
     const hardStateFile = await HardStateFile.open(options, slots, end);
     return new LevelLog(
       options,
