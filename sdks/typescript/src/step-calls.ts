@@ -150,6 +150,7 @@ async function wait(
     throw stepChanged(
       `It was recorded as a wait for ${targetsOf(stored)}, but now waits for ${targetsOf({ signals, steps })}.`,
     );
+  if (signals.length > 0) execution.checkSignals([name]);
   return finished(call);
 }
 

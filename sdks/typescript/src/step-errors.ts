@@ -1,5 +1,5 @@
 // The errors with which a step call halts its execution, and what the worker then reports about the attempt.
-import { StepAction } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepAction, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 import { CorvoError, isAboutContent, isLeaseLost } from "./errors.js";
 import { describe } from "./failure.js";
 import type { Verdict } from "./outcome.js";
@@ -53,5 +53,13 @@ export function branchAbandoned(wasSkipped: boolean, ending: unknown): CorvoErro
   return misuse(
     "BRANCH_ABANDONED",
     `${problem}, because Promise.all stopped waiting after an error in another branch. Some work may not have been undone. Wait for all branches with Promise.allSettled.${cause}`,
+  );
+}
+
+/** Returns the error for a wait whose signal has gone to an earlier wait, which the handler no longer awaits. */
+export function signalMissed({ name, triggerName }: StepRecord): CorvoError {
+  return misuse(
+    "SIGNAL_MISSED",
+    `The signal "${triggerName}" went to the earlier wait "${name}", which the handler had left behind, for example in Promise.race. Wait with job.first or timeoutMs instead. To give this job its signal, retry it from the step "${name}".`,
   );
 }

@@ -4,7 +4,7 @@
 // is fixed. Once no step is running, so that no finished work is lost, the handler is unwound, which means that its open
 // and later calls reject with `Interrupted`.
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
-import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, type StepRecord, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { Delivery } from "./delivery.js";
 import type { CorvoError } from "./errors.js";
 import { currentStep } from "./job-scope.js";
@@ -12,7 +12,7 @@ import { afterMicrotasks } from "./microtasks.js";
 import type { Verdict } from "./outcome.js";
 import { Interrupted, JobCancelled, StepFailed } from "./step-api.js";
 import { SlowBranches } from "./step-branches.js";
-import { branchAbandoned, misuse, stepChanged, verdictOnCallError } from "./step-errors.js";
+import { branchAbandoned, misuse, signalMissed, stepChanged, verdictOnCallError } from "./step-errors.js";
 import type { RunningStep } from "./step-function.js";
 import { ignoreUnhandledInterruptions, isInterruption } from "./step-interruption.js";
 import { type Abandoned, Joins, type OpenCall, reviveIfAwaited } from "./step-joins.js";
@@ -83,6 +83,8 @@ export class Execution {
   private readonly joins = new Joins(this.unsettled);
   /** The calls of abandoned branches, each with the call that was the latest when that happened. */
   private readonly abandoned = new Map<OpenCall, Abandoned & { latestCall: OpenCall | undefined }>();
+  /** The waits that have lost a race and taken a signal afterwards, to which the handler did not react. */
+  private readonly ignoredWaits: OpenCall[] = [];
   private latestCall: OpenCall | undefined;
   private hasDeliveredError = false;
   /** Set when the handler is unwound. */
@@ -162,6 +164,7 @@ export class Execution {
         this.hasDeliveredError ||= failure !== undefined;
         if (this.unsettled.size > 0 && place) void this.inBackground(name, this.hold(this.findAbandoned(open)));
         else this.joins.untraced.delete(open);
+        if (this.signalOf(open) && promise.wasTraced) void this.inBackground(name, this.hold(this.followSignal(open)));
         if (failure?.handledVersion === 0 && !this.received.has(failure.name))
           this.received.set(failure.name, { afterVersion: this.order.position });
         settle();
@@ -200,6 +203,34 @@ export class Execution {
       if (one.call.result) this.order.remove(one.call.result);
       this.abandoned.set(one.call, { ...one, latestCall });
     }
+  }
+
+  /** Returns a call's record if it is a wait that has taken a signal. */
+  private signalOf({ name }: OpenCall): StepRecord | undefined {
+    const record = this.journal.records.byName.get(name);
+    return record?.trigger === WaitTrigger.SIGNAL ? record : undefined;
+  }
+
+  /** Call this just before a wait gets its signal. It notes the wait if it has lost a race, and leads to no further step. */
+  private async followSignal(wait: OpenCall): Promise<void> {
+    const { latestCall } = this;
+    void wait.promise.trace();
+    await new Promise<void>(afterMicrotasks);
+    if (!wait.promise.hasLostAwaiter || this.latestCall !== latestCall) return;
+    this.ignoredWaits.push(wait);
+    this.checkSignals(Array.from(this.unsettled, ({ name }) => name));
+  }
+
+  /** Fails the job if one of these steps waits for a signal that has gone to a wait which nobody awaits any more. */
+  checkSignals(names: string[]): void {
+    if (this.rollback || this.isClosing) return;
+    const ignored = this.ignoredWaits.filter(({ promise }) => promise.hasLostAwaiter);
+    for (const taker of [...ignored, ...this.abandoned.keys()].flatMap((call) => this.signalOf(call) ?? []))
+      for (const name of names) {
+        const wait = this.journal.records.byName.get(name);
+        const isLater = wait && (wait.finishedVersion || Number.POSITIVE_INFINITY) > taker.finishedVersion;
+        if (isLater && wait.signals.includes(taker.triggerName)) return this.fail(name, signalMissed(taker));
+      }
   }
 
   /** Fails the calls of abandoned branches when the handler has ended, and then the job if an undo may be missing. */

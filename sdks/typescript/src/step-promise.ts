@@ -7,6 +7,8 @@ export class StepPromise<T> extends Promise<T> {
   onAwaited: (() => void) | undefined;
   /** The awaiting functions and joins at the latest `trace`, innermost first. A `Promise.all` is its branch's index. */
   awaiters: (string | number)[] = [];
+  /** The length of the longest trace so far. */
+  private depthMax = 0;
   private listeners = 0;
   private wake: ((wantsTrace: boolean) => void) | undefined;
 
@@ -17,6 +19,15 @@ export class StepPromise<T> extends Promise<T> {
   ): Promise<A | B> {
     this.markAwaited();
     return this.listeners++ === 0 ? this.relay().then(onValue, onError) : super.then(onValue, onError);
+  }
+
+  get wasTraced(): boolean {
+    return this.depthMax > 0;
+  }
+
+  /** True if a function that awaited the promise has gone on without it, as happens to the loser of `Promise.race`. */
+  get hasLostAwaiter(): boolean {
+    return this.listeners === 1 && this.awaiters.length < this.depthMax;
   }
 
   markAwaited(): void {
@@ -45,8 +56,10 @@ export class StepPromise<T> extends Promise<T> {
         }),
     );
     while (!outcome)
-      if (await new Promise<boolean>((wake) => (this.wake = wake)))
+      if (await new Promise<boolean>((wake) => (this.wake = wake))) {
         this.awaiters = this.listeners === 1 ? asyncFrames() : [];
+        this.depthMax = Math.max(this.depthMax, this.awaiters.length);
+      }
     return outcome();
   }
 }
