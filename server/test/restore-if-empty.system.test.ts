@@ -1,7 +1,8 @@
 // How a server with a continuous backup starts on an empty, outdated or restored data directory.
 import { cpSync, readdirSync } from "node:fs";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { ManualClock } from "@corvo/protocol";
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { TemporaryFailure } from "../src/backup/continuous/errors.js";
 import { recoverCluster } from "../src/index.js";
 import { addAndUpload, backupStatus, dayMs, TestBucket } from "./backup-bucket.js";
@@ -73,6 +74,17 @@ test("a disk that was rolled back does not start, even once its log is as long a
   await addAndUpload(second);
   await second.stop();
   for (let i = 0; i < 3; i++) await expect(bucket.serve({}, { dir })).rejects.toThrow("rolled back");
+
+  // It waits for a bucket that is only slow.
+  const get = bucket.get.bind(bucket);
+  const slow = vi.spyOn(bucket, "get").mockImplementationOnce(async (path) => {
+    await nextTurn();
+    bucket.clock.advance(30_000);
+    await nextTurn();
+    return get(path);
+  });
+  await expect(bucket.serve({}, { dir })).rejects.toThrow("rolled back");
+  slow.mockRestore();
 
   // If it starts while the bucket is down, it rejects writes as soon as it finds out.
   bucket.failing = /./;

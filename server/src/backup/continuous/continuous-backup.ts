@@ -30,8 +30,12 @@ import {
 } from "./timelines.js";
 import { Uploader, upkeepPauses } from "./uploader.js";
 
-/** How long a standalone server that already has data waits for the bucket at startup, before it starts anyway. */
-const startMsMax = 5000;
+/**
+ * How long a standalone server that already has data waits for a slow bucket at startup, before it starts anyway. It does
+ * not wait for a bucket that has failed a request.
+ */
+const startMsMax = 60_000;
+const startCheckMs = 5000;
 /**
  * How long a shutdown waits for the final upload. A cluster node waits less, because the remaining nodes usually upload
  * the same entries anyway.
@@ -119,7 +123,12 @@ export class ContinuousBackup implements BackgroundWork {
     this.isStarting = wasEmpty;
     const done = new AbortController();
     const uploaded = Promise.all(uploaders.map(({ log }) => log.run())).then(() => done.abort());
-    await (wasEmpty ? uploaded : sleep(this.node.clock, startMsMax, done.signal));
+    if (wasEmpty) await uploaded;
+    // Once every shard has compared its log with the bucket's, a long upload can continue in the background.
+    for (let ms = 0; ms < startMsMax && !done.signal.aborted; ms += startCheckMs) {
+      await sleep(this.node.clock, startCheckMs, done.signal);
+      if (uploaders.every(({ hasComparedLog }) => hasComparedLog)) break;
+    }
     if (wasEmpty || (this.claim?.number ?? 0) > 1)
       await Promise.all(
         uploaders.map(({ needsFirstBase, base, log }) => needsFirstBase && base.running?.then(() => log.run())),

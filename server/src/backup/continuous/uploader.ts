@@ -133,6 +133,11 @@ export class Uploader {
     return this.leads && !this.isCurrent ? Math.max(0, this.nowMs() - this.safeMs) : 0;
   }
 
+  /** Whether this node has confirmed that the bucket has no log entries that it lacks. */
+  get hasComparedLog(): boolean {
+    return this.position !== undefined;
+  }
+
   get needsBase(): boolean {
     return this.position?.needsBaseFrom !== undefined;
   }
