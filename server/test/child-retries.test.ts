@@ -1,5 +1,7 @@
 // Retrying workflows with children on a real replica, whose leader continues the calls, and with the keys of an application.
-import { beforeAll, expect, it } from "vitest";
+import { JobDamaged } from "@corvo/replica";
+import { ArchiveSegments } from "@corvo/storage";
+import { beforeAll, expect, it, onTestFinished, vi } from "vitest";
 import { serve, type TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 
@@ -135,4 +137,26 @@ it("does not let an application charge again after a failed refund", async () =>
   const options = { from_start: true, force: true };
   expect((await app.post(`jobs/${id}/retry`, options)).status).toBe(403);
   expect((await admin.post(`jobs/${id}/retry`, options)).status).toBe(200);
+});
+
+it("keeps the order of a sequence while the first child's record waits for its repair", async () => {
+  const inSequence = (name: string) => ({ name, call: { job: { queue: "post", flow: { sequence: { key: "k" } } } } });
+  await app.add("ledger");
+  const parent = await run("ledger", inSequence("first"), inSequence("second"));
+  await worker.post(`fail/${parent}`, { error: "no stock", final: true });
+  await server.advance(1000);
+  await app.post(`jobs/${parent}/retry`);
+  const find = vi.spyOn(ArchiveSegments.prototype, "find").mockRejectedValueOnce(new JobDamaged(1, undefined));
+  onTestFinished(() => find.mockRestore());
+
+  const { job_id, fence } = await worker.take("ledger");
+  const addThird = async () =>
+    (await worker.post("steps", { updates: [{ job_id, fence, steps: [inSequence("third")] }] })).json.results[0];
+  expect(await addThird()).toMatchObject({ action: "resend", error: { reason: "UNAVAILABLE" } });
+  await server.advance(1000);
+  expect((await addThird()).error).toBeUndefined();
+  for (const { child_job_id } of await stepsOf(parent)) {
+    expect((await worker.take("post")).job_id).toBe(child_job_id);
+    await worker.post(`ack/${child_job_id}`, {});
+  }
 });

@@ -136,7 +136,7 @@ test("a retry keeps the children that were still to be cancelled, and continues 
   bench.apply({ verb: Verb.TICK });
   bench.fetch("q");
   bench.freeMemoryBytes = 0;
-  expect(bench.continueCalls()).toEqual(times(1000, () => "MEMORY_FULL"));
+  expect(bench.continueCalls()).toEqual(["MEMORY_FULL", ...times(999, () => "WRONG_STATE")]);
   bench.freeMemoryBytes = undefined;
   bench.continueCalls();
   expect(bench.engine.queues().find(({ name }) => name === "child")?.pending).toBe(1100);

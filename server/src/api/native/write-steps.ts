@@ -17,6 +17,7 @@ import {
   partsRefusal,
   putRejectedUpdate,
   type Refusal,
+  refuse,
   shortCopy,
   type ValidRequest,
   Verb,
@@ -55,8 +56,11 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
         for (const id of new Set(parents)) await deps.replica.whenContinued(id);
       const children = parents.length;
       const noChildren = children > 0 ? (enqueueDenial(deps, call) ?? enqueueRefusal(deps, call, children)) : undefined;
-      const admit = (part: Part): Part =>
-        isRefusal(part) ? part : ((part.addsJobs ? noChildren : diskRefusal(deps, call, part.body.length)) ?? part);
+      const admit = (part: Part): Part => {
+        if (isRefusal(part)) return part;
+        if (!part.addsJobs) return diskRefusal(deps, call, part.body.length) ?? part;
+        return noChildren ?? overtakingRefusal(deps, part) ?? part;
+      };
       if (!isRefusal(whole) && admit(whole) === whole) return submit(deps, call, whole);
 
       const parts = (isRefusal(whole) ? checked : split(deps, call, bytes)).map(admit);
@@ -73,6 +77,15 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
       return dryRun ? results : mergeResults(parts, results);
     },
   };
+}
+
+/** Returns a temporary error if a new child would get ahead of earlier children that cannot continue at the moment. */
+function overtakingRefusal({ replica: { engine } }: RpcDeps, part: Part): Refusal | undefined {
+  if (!engine.hasCallsToContinue || !parentsOfChildren(part).some((id) => engine.awaitsContinuation(id)))
+    return undefined;
+  const message =
+    "The job's earlier children cannot continue yet, because memory is full or a record awaits its repair. Retry the request.";
+  return refuse("UNAVAILABLE", message);
 }
 
 function submit(deps: RpcDeps, call: Call, valid: ValidRequest): Promise<Uint8Array> {

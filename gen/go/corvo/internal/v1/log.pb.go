@@ -557,7 +557,9 @@ type ContinueCallCommand struct {
 	// The parent's ID.
 	ParentId string `protobuf:"bytes,2,opt,name=parent_id,json=parentId,proto3" json:"parent_id,omitempty"`
 	// The name of the parent's step.
-	Step          string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`
+	Step string `protobuf:"bytes,3,opt,name=step,proto3" json:"step,omitempty"`
+	// The name of the parent's step whose child has to continue first, if there is one.
+	AfterStep     string `protobuf:"bytes,4,opt,name=after_step,json=afterStep,proto3" json:"after_step,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -609,6 +611,13 @@ func (x *ContinueCallCommand) GetParentId() string {
 func (x *ContinueCallCommand) GetStep() string {
 	if x != nil {
 		return x.Step
+	}
+	return ""
+}
+
+func (x *ContinueCallCommand) GetAfterStep() string {
+	if x != nil {
+		return x.AfterStep
 	}
 	return ""
 }
@@ -1563,11 +1572,13 @@ const file_corvo_internal_v1_log_proto_rawDesc = "" +
 	"\n" +
 	"created_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\tcreatedMs\"@\n" +
 	"\x11LeadershipCommand\x12#\n" +
-	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"e\n" +
+	"\bpause_ms\x18\x01 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\apauseMs:\x06\x9a\xb5\x18\x02\b\x01\"\x84\x01\n" +
 	"\x13ContinueCallCommand\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1b\n" +
 	"\tparent_id\x18\x02 \x01(\tR\bparentId\x12\x12\n" +
-	"\x04step\x18\x03 \x01(\tR\x04step:\x06\x9a\xb5\x18\x02\b\x01\"N\n" +
+	"\x04step\x18\x03 \x01(\tR\x04step\x12\x1d\n" +
+	"\n" +
+	"after_step\x18\x04 \x01(\tR\tafterStep:\x06\x9a\xb5\x18\x02\b\x01\"N\n" +
 	"\x13ForgetWorkerCommand\x12\x1b\n" +
 	"\tworker_id\x18\x01 \x01(\tR\bworkerId\x12\x1a\n" +
 	"\bhostname\x18\x02 \x01(\tR\bhostname\"/\n" +

@@ -126,10 +126,12 @@ class ContinueCallCommand(_message.Message):
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     PARENT_ID_FIELD_NUMBER: _ClassVar[int]
     STEP_FIELD_NUMBER: _ClassVar[int]
+    AFTER_STEP_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     parent_id: str
     step: str
-    def __init__(self, job_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., step: _Optional[str] = ...) -> None: ...
+    after_step: str
+    def __init__(self, job_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., step: _Optional[str] = ..., after_step: _Optional[str] = ...) -> None: ...
 
 class ForgetWorkerCommand(_message.Message):
     __slots__ = ()

@@ -96,8 +96,12 @@ export function callsToContinue(s: State, _tenant: Tenant, max: number, without:
     if (!isVisible(s, row) || without.has(parentId)) continue;
     const dormant = stepsOf(s, findJournal(s, row)).filter(({ isDormant }) => isDormant);
     // Children that share a sequence must return in their first order, whichever of them has finished last.
-    for (const call of dormant.sort((a, b) => a.childSeq - b.childSeq))
-      if (found.push({ jobId: childIdOf(call), parentId, step: nameOf(readStep(call)) }) >= max) return found;
+    let afterStep = "";
+    for (const call of dormant.sort((a, b) => a.childSeq - b.childSeq)) {
+      const step = nameOf(readStep(call));
+      if (found.push({ jobId: childIdOf(call), parentId, step, afterStep }) >= max) return found;
+      afterStep = step;
+    }
   }
   return found;
 }
@@ -125,12 +129,14 @@ function resultOf({ buf, documentStart, documentEnd }: ArchivedJobReader): Uint8
 }
 
 /** Gives a dormant call its child's result, or runs the child again. The leader tries again after an error. */
-export function continueCall(s: State, { jobId, parentId, step }: ContinueCallCommand): Refusal | undefined {
+export function continueCall(s: State, { jobId, parentId, step, afterStep }: ContinueCallCommand): Refusal | undefined {
   const id = encodeUtf8(parentId);
   const parent = findJob(s, id, 0, id.length, serverTenant);
   const run = parent < 0 ? undefined : findRun(s, parent);
   const call = findStep(run, step);
   if (run === undefined || !call?.isDormant || childIdOf(call) !== jobId) return undefined;
+  // The leader proposes many calls at once, so an earlier one may have been rejected.
+  if (findStep(run, afterStep)?.isDormant) return refuse("WRONG_STATE", "An earlier child has to continue first.");
   s.tenant = tenantOfJob(s, parent);
   const child = findTargetJob(s, s.command);
   if (isRefusal(child) && child.reason !== "DATA_LOST") return child;

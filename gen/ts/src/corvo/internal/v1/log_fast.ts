@@ -505,6 +505,8 @@ export class ContinueCallCommandReader extends Reader {
   parentIdEnd = 0;
   stepStart = 0;
   stepEnd = 0;
+  afterStepStart = 0;
+  afterStepEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -517,6 +519,8 @@ export class ContinueCallCommandReader extends Reader {
     this.parentIdEnd = 0;
     this.stepStart = 0;
     this.stepEnd = 0;
+    this.afterStepStart = 0;
+    this.afterStepEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -586,6 +590,24 @@ export class ContinueCallCommandReader extends Reader {
           this.stepEnd = pos += n;
           break;
         }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.afterStepEnd !== 0) this.hasUnknown = true;
+          this.afterStepStart = pos;
+          this.afterStepEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -599,6 +621,7 @@ export const ContinueCallCommandTag = {
   jobId: 10,
   parentId: 18,
   step: 26,
+  afterStep: 34,
 } as const;
 
 /** What `encodeContinueCallCommand` writes. What is absent or zero is not written. */
@@ -606,6 +629,7 @@ export interface ContinueCallCommandInit {
   jobId?: string | Uint8Array;
   parentId?: string | Uint8Array;
   step?: string | Uint8Array;
+  afterStep?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.internal.v1.ContinueCallCommand, without a length before them. */
@@ -613,6 +637,7 @@ export function encodeContinueCallCommand(w: Writer, init: ContinueCallCommandIn
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.parentId !== undefined && init.parentId.length > 0) putStringOrBytes(w, 18, init.parentId);
   if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 26, init.step);
+  if (init.afterStep !== undefined && init.afterStep.length > 0) putStringOrBytes(w, 34, init.afterStep);
 }
 
 /** Reads corvo.internal.v1.StateHashCommand. */
