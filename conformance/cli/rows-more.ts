@@ -6,7 +6,7 @@ import type { CliRow } from "./row.js";
 
 const aScheduleSet = async (world: World) => {
   const queue = world.queue();
-  await world.rest.call("PUT", `schedule-sets/${queue}`, { schedules: [] });
+  await world.rest.call("PUT", `schedule-sets/${queue}`, { allow_empty: true });
   return { queue };
 };
 

@@ -9,7 +9,7 @@ const aSchedule = async (world: World) => {
 };
 const aSet = async (world: World) => {
   const name = world.queue();
-  await world.rest.call("PUT", `schedule-sets/${name}`, { schedules: [] });
+  await world.rest.call("PUT", `schedule-sets/${name}`, { allow_empty: true });
   return { name };
 };
 const schedule = { name: "{name}", id: idOf("sched_"), cron: "0 9 * * *", job: { queue: "q" }, paused: bool };

@@ -161,7 +161,7 @@ export class Bed {
 
   /** A schedule that stayed would run half a million times when a later case moves the clock by a year. */
   async emptyScheduleSet(name: string): Promise<void> {
-    const response = await this.call("PUT", `schedule-sets/${name}`, { schedules: [], force: true });
+    const response = await this.call("PUT", `schedule-sets/${name}`, { allow_empty: true, force: true });
     const said = await response.text();
     if (!response.ok) throw new Error(`The schedule set ${name} cannot be emptied: ${said}`);
   }

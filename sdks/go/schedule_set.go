@@ -73,6 +73,6 @@ func (w *Worker) declare() (*corvov1.DeclareSchedulesResponse, error) {
 			return nil, err
 		}
 	}
-	request := &corvov1.DeclareSchedulesRequest{Name: *w.o.scheduleSet, Schedules: w.schedules}
+	request := &corvov1.DeclareSchedulesRequest{Name: *w.o.scheduleSet, Schedules: w.schedules, AllowEmpty: true}
 	return call(w.stopping, w.client, w.client.rpc.schedule.DeclareSchedules, request)
 }

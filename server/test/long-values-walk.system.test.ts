@@ -93,7 +93,7 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   DeclareSchedules: () => ({ name: fresh(), schedules: [{ name: fresh(), cron: "0 3 * * *", job: { queue: "q" } }] }),
   DeleteScheduleSet: async () => {
     const name = fresh();
-    await rest.call("PUT", `schedule-sets/${name}`, { schedules: [] });
+    await rest.call("PUT", `schedule-sets/${name}`, { allow_empty: true });
     return { name };
   },
   ReplayJob: async () => {

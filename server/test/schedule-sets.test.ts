@@ -136,6 +136,6 @@ test("a key reaches only the sets of its namespace and its queue scope", async (
   expect(await names()).toBe("a");
   const scoped = as(await newKey({ name: "s", role: "app", queue_scope: "shared,shared.b" })) as typeof admin;
   for (const version of ["a", "b", ""])
-    expect(await declare(version, {}, scoped)).toMatchObject({ reason: "FORBIDDEN" });
+    expect(await declare(version, { allow_empty: true }, scoped)).toMatchObject({ reason: "FORBIDDEN" });
   expect(await get("/schedules/shared.a")).toMatchObject(daily("a"));
 });

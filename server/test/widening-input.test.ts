@@ -49,13 +49,16 @@ test("a misspelled field at any depth leaves a schedule set unchanged", async ()
   expect((await rest.get("schedules/nightly")).status).toBe(200);
 });
 
-test("only an explicit empty list empties a schedule set", async () => {
+test("only allow_empty lets a request empty a schedule set, in every protocol", async () => {
   const declare = (body: object | string) => rest.call("PUT", "schedule-sets/reports", body);
   await declare({ schedules: [{ name: "weekly", cron: "@weekly", job: { queue: "q" } }] });
-  for (const body of ["{}", "null", '{"schedules": null}', '{"schedules": [], "schedules": null}'])
-    for (const length of [0, 100_000])
-      expect(await declare(body.padEnd(length))).toMatchObject({ status: 400, json: { field: "schedules" } });
-  expect((await declare({ schedules: [] })).json.deleted).toBe(1);
+  const method = "ScheduleService/DeclareSchedules";
+  for (const body of [{}, { schedules: null }, { schedules: [] }]) {
+    expect(await rpc(method, { name: "reports", ...body })).toMatchObject(rejection("allow_empty"));
+    expect(await declare(body)).toMatchObject({ status: 400, json: { field: "schedules" } });
+  }
+  expect(await rpc(method, Uint8Array.of(0x0a, 7, ...Buffer.from("reports")))).toMatchObject(rejection("allow_empty"));
+  expect((await declare({ allow_empty: true })).json.deleted).toBe(1);
 });
 
 test.each<[string, unknown]>([

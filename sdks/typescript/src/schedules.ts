@@ -76,7 +76,8 @@ export class Schedules extends SchedulesBase {
   ): Promise<{ repeatAfterMs: number }> {
     const jobs = request.schedules.map(({ job }) => job);
     await this.caller.features.require(jobs, options);
-    return this.caller.read(options, (o) => this.caller.stub(ScheduleService).declareSchedules(request, o));
+    const declaration = { ...request, allowEmpty: true };
+    return this.caller.read(options, (o) => this.caller.stub(ScheduleService).declareSchedules(declaration, o));
   }
 }
 

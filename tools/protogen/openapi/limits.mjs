@@ -45,7 +45,7 @@ function number(schema, rules) {
 /** Reports whether the server rejects a request that omits the field. */
 export function mustBeGiven(desc, rules) {
   const zeroIsWrong = desc.presence === implicitPresence && (rules.min > 0 || rules.above >= 0 || rules.max < 0);
-  return rules.required || rules.restRequired || rules.minItems > 0 || zeroIsWrong;
+  return rules.required || rules.minItems > 0 || zeroIsWrong;
 }
 
 /** `google.protobuf.FeatureSet.FieldPresence.IMPLICIT`. */

@@ -226,6 +226,7 @@ export const relations = {
   StepCall: [oneOf({ job: { ...someObject, properties: ofChild } })],
   PutScheduleRequest: [{ properties: { job: { properties: ofSchedule } } }],
   DeclareSchedulesRequest: [
+    oneOf({ schedules: { type: "array", minItems: 1 }, allow_empty: { const: true } }),
     { properties: { schedules: { items: { properties: { ...whole, ...withoutRequestId } } } } },
   ],
 };

@@ -392,9 +392,9 @@ type DeclareSchedulesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the schedule set, which is usually the name of your application.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// All schedules in the set, each with a different name. An empty list deletes the set's schedules. The request
+	// All schedules in the set, each with a different name. The list can be empty only with `allow_empty`. The request
 	// fails if a schedule with one of these names exists outside the set, but see `take_over`. The individual schedules
-	// cannot have `request_id` or `validate_only`. A REST request must contain this field.
+	// cannot have `request_id` or `validate_only`.
 	Schedules []*PutScheduleRequest `protobuf:"bytes,2,rep,name=schedules,proto3" json:"schedules,omitempty"`
 	// Makes this version of the set take effect immediately, even if a newer version exists. Use it in a deploy script
 	// that declares the set only once.
@@ -402,6 +402,8 @@ type DeclareSchedulesRequest struct {
 	// Moves existing schedules with the listed names into the set, unless they belong to another set. The set can then
 	// change and delete them, so you also need the permission `schedules:write`.
 	TakeOver bool `protobuf:"varint,4,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
+	// Allows an empty or absent `schedules`, which deletes all schedules of the set.
+	AllowEmpty bool `protobuf:"varint,5,opt,name=allow_empty,json=allowEmpty,proto3" json:"allow_empty,omitempty"`
 	// A hash that identifies this version of the set. The server sets this field and ignores any value that you send.
 	Version string `protobuf:"bytes,108,opt,name=version,proto3" json:"version,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
@@ -468,6 +470,13 @@ func (x *DeclareSchedulesRequest) GetForce() bool {
 func (x *DeclareSchedulesRequest) GetTakeOver() bool {
 	if x != nil {
 		return x.TakeOver
+	}
+	return false
+}
+
+func (x *DeclareSchedulesRequest) GetAllowEmpty() bool {
+	if x != nil {
+		return x.AllowEmpty
 	}
 	return false
 }
@@ -1806,13 +1815,14 @@ const file_corvo_v1_schedule_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1c\n" +
 	"\x04name\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\"\n" +
 	"\breplaced\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\breplaced\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xa5\x02\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xc3\x02\n" +
 	"\x17DeclareSchedulesRequest\x12\x1f\n" +
-	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12F\n" +
-	"\tschedules\x18\x02 \x03(\v2\x1c.corvo.v1.PutScheduleRequestB\n" +
-	"\x8a\xb5\x18\x06h\xc8\x01\xf0\x01\x01R\tschedules\x12\x14\n" +
+	"\x04name\x18\x01 \x01(\tB\v\x8a\xb5\x18\a@\x02X\x01`\xff\x01R\x04name\x12C\n" +
+	"\tschedules\x18\x02 \x03(\v2\x1c.corvo.v1.PutScheduleRequestB\a\x8a\xb5\x18\x03h\xc8\x01R\tschedules\x12\x14\n" +
 	"\x05force\x18\x03 \x01(\bR\x05force\x12\x1b\n" +
-	"\ttake_over\x18\x04 \x01(\bR\btakeOver\x12 \n" +
+	"\ttake_over\x18\x04 \x01(\bR\btakeOver\x12\x1f\n" +
+	"\vallow_empty\x18\x05 \x01(\bR\n" +
+	"allowEmpty\x12 \n" +
 	"\aversion\x18l \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\aversion\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +

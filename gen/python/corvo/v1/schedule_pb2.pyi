@@ -85,6 +85,7 @@ class DeclareSchedulesRequest(_message.Message):
     SCHEDULES_FIELD_NUMBER: _ClassVar[int]
     FORCE_FIELD_NUMBER: _ClassVar[int]
     TAKE_OVER_FIELD_NUMBER: _ClassVar[int]
+    ALLOW_EMPTY_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
@@ -92,10 +93,11 @@ class DeclareSchedulesRequest(_message.Message):
     schedules: _containers.RepeatedCompositeFieldContainer[PutScheduleRequest]
     force: bool
     take_over: bool
+    allow_empty: bool
     version: str
     request_id: str
     validate_only: bool
-    def __init__(self, name: _Optional[str] = ..., schedules: _Optional[_Iterable[_Union[PutScheduleRequest, _Mapping]]] = ..., force: _Optional[bool] = ..., take_over: _Optional[bool] = ..., version: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., schedules: _Optional[_Iterable[_Union[PutScheduleRequest, _Mapping]]] = ..., force: _Optional[bool] = ..., take_over: _Optional[bool] = ..., allow_empty: _Optional[bool] = ..., version: _Optional[str] = ..., request_id: _Optional[str] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class DeclareSchedulesResponse(_message.Message):
     __slots__ = ()

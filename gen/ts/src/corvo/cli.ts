@@ -681,9 +681,10 @@ export const methods = {
   ]},
   declareSchedules: {"routes":[{"verb":"PUT","path":"/api/v1/schedule-sets/{name}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the schedule set, which is usually the name of your application."]},
-    {"name":"schedules","kind":"object","repeated":true,"help":["All schedules in the set, each with a different name.","An empty list deletes the set's schedules.","The request fails if a schedule with one of these names exists outside the set, but see {take_over}.","The individual schedules cannot have {request_id} or {validate_only}."]},
+    {"name":"schedules","kind":"object","repeated":true,"help":["All schedules in the set, each with a different name.","The list can be empty only with {allow_empty}.","The request fails if a schedule with one of these names exists outside the set, but see {take_over}.","The individual schedules cannot have {request_id} or {validate_only}."]},
     {"name":"force","kind":"bool","help":["Makes this version of the set take effect immediately, even if a newer version exists.","Use it in a deploy script that declares the set only once."]},
     {"name":"take_over","kind":"bool","help":["Moves existing schedules with the listed names into the set, unless they belong to another set.","The set can then change and delete them, so you also need the permission schedules:write."]},
+    {"name":"allow_empty","kind":"bool","help":["Allows an empty or absent {schedules}, which deletes all schedules of the set."]},
   ]},
   deleteScheduleSet: {"routes":[{"verb":"DELETE","path":"/api/v1/schedule-sets/{name}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"name","kind":"text","required":true,"help":["The name of the schedule set."]},

@@ -109,6 +109,7 @@ const declare: CommandSpec = {
       ...rawFields(json),
       name: set,
       force: true,
+      allow_empty: true,
       request_id: flags.requestId,
     };
     const response = await session.client.call("declareSchedules", request);

@@ -139,7 +139,9 @@ const messageRules = new Map([
 
   rule(PutScheduleRequestSchema, scheduleViolation),
 
-  rule(DeclareSchedulesRequestSchema, ({ schedules }, options) => {
+  rule(DeclareSchedulesRequestSchema, ({ schedules, allowEmpty }, options) => {
+    if (schedules.length === 0 && !allowEmpty)
+      return aboutField("REQUIRED", "schedules", 'is empty. To delete all schedules of the set, set "allow_empty".');
     for (const [i, schedule] of schedules.entries()) {
       const found =
         scheduleViolation(schedule, options) ??

@@ -52,7 +52,6 @@ export interface RestFieldRules {
   listKey: string;
   knownOnly: boolean;
   notEmpty: boolean;
-  restRequired: boolean;
   overrides: readonly string[];
   freeText: boolean;
   restAlias: string;
@@ -120,7 +119,6 @@ const noFieldRules: RestFieldRules = {
   listKey: "",
   knownOnly: false,
   notEmpty: false,
-  restRequired: false,
   overrides: [],
   freeText: false,
   restAlias: "",

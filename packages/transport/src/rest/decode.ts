@@ -83,20 +83,13 @@ export class JsonToProto extends JsonValues {
   protected closeBody(plan: MessagePlan): void {
     this.mustBeUtf8(this.pos);
     this.buf = empty;
-    // A list may be missing because its name is misspelled. The caller then rejects that name, which is more helpful.
-    if (this.ignored?.hasUnknownName) return;
     for (const list of plan.checkedLists) this.checkList(plan, list);
   }
 
-  /** Enforces the options `rest_required` and `overrides`. The body's own fields come first in `seen`. */
+  /** Enforces the option `overrides`. The body's own fields come first in `seen`. */
   private checkList(plan: MessagePlan, list: FieldPlan): void {
     const isGiven = ({ index }: FieldPlan): boolean => this.seen[index * 2] >= 0;
     const field = list.name;
-    if (list.restRequired && !isGiven(list))
-      throw new BodyError(`The field "${field}" is required. To remove all ${field}, send an empty list.`, undefined, {
-        field,
-        reason: "REQUIRED",
-      });
     const isEmpty = isGiven(list) && this.seen[list.index * 2] === this.seen[list.index * 2 + 1];
     const other = isEmpty && plan.fields.find((one) => list.overrides.includes(one.desc.name) && isGiven(one));
     if (other) throw new BodyError(emptyListText(field, other.name), undefined, { field, reason: "INVALID_VALUE" });

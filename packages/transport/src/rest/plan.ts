@@ -92,8 +92,6 @@ export interface FieldPlan {
   readonly knownOnly: boolean;
   /** Whether an empty value is an error. For a message, this applies to each of its fields instead. */
   readonly notEmpty: boolean;
-  /** Whether a body must contain this list, even if it is empty. */
-  readonly restRequired: boolean;
   /** The names of the fields that a body cannot have if this list is empty. */
   readonly overrides: readonly string[];
   /** Whether invalid Unicode is replaced with U+FFFD instead of being rejected. */
@@ -139,7 +137,7 @@ export class MessagePlan {
   fill(fields: FieldPlan[]): void {
     this.fields = fields;
     this.shown = fields.filter((f) => !f.hidden);
-    this.checkedLists = fields.filter((f) => f.restRequired || f.overrides.length > 0);
+    this.checkedLists = fields.filter((f) => f.overrides.length > 0);
     this.byNumber = [];
     for (const f of fields) {
       if (f.number > 4096)
@@ -239,7 +237,6 @@ function fieldPlan(desc: DescField, index: number, { name, rules }: RestField): 
     listKey: rules.listKey === "" ? undefined : foldName(rules.listKey),
     knownOnly: rules.knownOnly,
     notEmpty: rules.notEmpty,
-    restRequired: rules.restRequired,
     overrides: rules.overrides,
     freeText: rules.freeText,
     knownWords: rules.knownWords === "" ? undefined : rules.knownWords.split(" ").map((word) => Buffer.from(word)),
@@ -288,7 +285,6 @@ function entryPart(
       listKey: undefined,
       knownOnly: false,
       notEmpty: false,
-      restRequired: false,
       overrides: [],
       freeText: false,
       knownWords: undefined,

@@ -27,7 +27,7 @@ class ScheduleSet:
 
     def __init__(self, name: str | None) -> None:
         self._name = name
-        self._request = pb.DeclareSchedulesRequest(name=name)
+        self._request = pb.DeclareSchedulesRequest(name=name, allow_empty=True)
         self._has_started = False
 
     def add(self, job: JobDefinition[Any, Any]) -> None:

@@ -533,8 +533,6 @@ type FieldRules struct {
 	// reject them before they encode a request. On a message field, the rule applies to each field of that message.
 	// An `optional` field may have its zero value, which differs from an absent one.
 	NotEmpty bool `protobuf:"varint,29,opt,name=not_empty,json=notEmpty,proto3" json:"not_empty,omitempty"`
-	// For a request's list whose empty value deletes data: a REST body must contain the list, even if it is `[]`.
-	RestRequired bool `protobuf:"varint,30,opt,name=rest_required,json=restRequired,proto3" json:"rest_required,omitempty"`
 	// For a request's list that takes precedence over other fields: their names. JSON cannot combine them with `[]`,
 	// because they would then apply instead of the list.
 	Overrides []string `protobuf:"bytes,31,rep,name=overrides,proto3" json:"overrides,omitempty"`
@@ -794,13 +792,6 @@ func (x *FieldRules) GetRestMaxItems() uint32 {
 func (x *FieldRules) GetNotEmpty() bool {
 	if x != nil {
 		return x.NotEmpty
-	}
-	return false
-}
-
-func (x *FieldRules) GetRestRequired() bool {
-	if x != nil {
-		return x.RestRequired
 	}
 	return false
 }
@@ -1846,7 +1837,7 @@ var File_corvo_options_v1_options_proto protoreflect.FileDescriptor
 
 const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xe3\b\n" +
+	"\x1ecorvo/options/v1/options.proto\x12\x10corvo.options.v1\x1a google/protobuf/descriptor.proto\"\xbe\b\n" +
 	"\n" +
 	"FieldRules\x12\x1b\n" +
 	"\tjson_text\x18\x01 \x01(\bR\bjsonText\x12\x1b\n" +
@@ -1887,8 +1878,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\vignore_case\x18\x1b \x01(\bR\n" +
 	"ignoreCase\x12$\n" +
 	"\x0erest_max_items\x18\x1c \x01(\rR\frestMaxItems\x12\x1b\n" +
-	"\tnot_empty\x18\x1d \x01(\bR\bnotEmpty\x12#\n" +
-	"\rrest_required\x18\x1e \x01(\bR\frestRequired\x12\x1c\n" +
+	"\tnot_empty\x18\x1d \x01(\bR\bnotEmpty\x12\x1c\n" +
 	"\toverrides\x18\x1f \x03(\tR\toverrides\x12\x1f\n" +
 	"\vaccepts_key\x18. \x01(\bR\n" +
 	"acceptsKeyB\x06\n" +
