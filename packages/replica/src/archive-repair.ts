@@ -22,6 +22,7 @@ import {
   patchesFrom,
   type RepairableArchive,
   rangeAt,
+  readError,
   restOfSegment,
   Semaphore,
 } from "@corvo/storage";
@@ -302,6 +303,10 @@ export class ArchiveRepair {
     );
     const left = damageLeft(ranges, patches);
     damage.isLost &&= patches.length === 0;
+    // A rewrite gives up the bytes that are still unreadable. The wait is short, because it delays the other records.
+    const mayPass = left.some(({ what, isBlank }) => what === readError && !isBlank);
+    if (patches.length > 0 && mayPass && this.msUntilGivenUp(this.foundMsOf(damage), jobWaitMsMax) > 0)
+      throw new Error("no other node has supplied some of the records, so the repair waits for the read error to pass");
     if (patches.length > 0) await this.rewrite(segment, await this.withoutGarbage(segment, patches, left.length === 0));
     this.countRepaired(damage, left, patches);
 

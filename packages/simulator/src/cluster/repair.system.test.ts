@@ -159,6 +159,19 @@ test("an erasure waits for a record that is briefly unreadable while another nod
   expect([locate(leader, "<job 2>"), await act(Verb.RETRY, ids[3])]).toEqual([undefined, "ok"]);
 });
 
+test.each([true, false])("a partial repair waits a minute for a read error to pass (it passes: %s)", async (passes) => {
+  const { leader, followers, ids, act, wait } = await start({ eraseWithinMs: 3_600_000 });
+  const { path, at } = locate(leader, "<job 60>")!;
+  const endError = leader.disk.breakSector(path, at);
+  for (const machine of followers) flip(machine, "<job 60>");
+  await act(Verb.RETRY, ids[60]);
+  await wait(passes ? 20_000 : 40_000);
+  if (passes) endError();
+  await wait(30_000);
+  expect(await act(Verb.RETRY, ids[60])).toMatch(passes ? "ok" : /DATA_LOST|NOT_FOUND/);
+  expect(await act(Verb.RETRY, ids[61])).toBe("ok");
+});
+
 test("a job in a missing file is not reported as missing while a repair can still bring it back", async () => {
   const { cluster, world, leader, followers, ids, act } = await start();
   for (const machine of cluster.machines) await world.await(machine.stop());

@@ -84,9 +84,14 @@ export class SimulatedDisk implements Disk {
     }
   }
 
-  /** Makes every read of the 4 KiB around an offset fail with EIO, until the file is replaced or truncated before them. */
-  breakSector(path: string, offset: number): void {
-    this.#file(path).badSectors.push(offset - (offset % 4096));
+  /**
+   * Makes every read of the 4 KiB around an offset fail with EIO, until the file is replaced or truncated before them.
+   * Returns a function that makes the file readable again.
+   */
+  breakSector(path: string, offset: number): () => void {
+    const file = this.#file(path);
+    file.badSectors.push(offset - (offset % 4096));
+    return () => void (file.badSectors = []);
   }
 
   /** Flips one bit of the stored content. */
