@@ -17,6 +17,7 @@ const orders = shortProof ? 250 : 10_000;
 const ordersAtOnce = shortProof ? 100 : 400;
 const faults = shortProof ? 4 : 24;
 const queues = ["orders", "shipments"];
+const unfinished = ["pending", "scheduled", "retrying", "active", "held"] as const;
 /** Every fifth order is cancelled when a service gets its request for one of these actions, or right after it is placed. */
 const cancelMoments = ["placed", "charge", "pack", "label", "ship", "refund", "recall"];
 const cancelMomentOf = (order: number) =>
@@ -35,6 +36,23 @@ async function hasUsedUpAttempts(corvo: CorvoClient, id: string): Promise<boolea
   for (const { state, failures, childJobId } of (await corvo.steps(id)).steps)
     if (childJobId ? await hasUsedUpAttempts(corvo, childJobId) : state === "failed" && failures >= 3) return true;
   return false;
+}
+
+/** Waits for a condition. If no job finishes for a minute, it fails with an explanation of the unfinished jobs. */
+async function untilOrStalled(corvo: CorvoClient, condition: () => Promise<boolean>): Promise<void> {
+  let last = { finished: -1, atMs: 0 };
+  await until(async () => {
+    if (await condition()) return true;
+    const finished = await count(corvo, ["completed", "cancelled", "dead"]);
+    if (finished !== last.finished) last = { finished, atMs: performance.now() };
+    if (performance.now() - last.atMs < 60_000) return false;
+    const reports: string[] = [];
+    for await (const job of corvo.search.jobs({ state: [...unfinished] })) {
+      reports.push(JSON.stringify({ job, steps: await corvo.steps(job.id), why: await corvo.explain(job.id) }));
+      if (reports.length === 10) break;
+    }
+    throw new Error(`No job has finished for a minute. These jobs are unfinished:\n${reports.join("\n")}`);
+  });
 }
 
 /** Returns the commands of a worker in each language. All of them serve both queues, so an order moves between languages. */
@@ -93,7 +111,10 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
     retried += (await corvo.search.bulk("retry", { state: ["dead"] })).affected;
   };
   for (let fault = 1; fault <= faults; fault++) {
-    await until(async () => (await finishedOrders()) >= ((orders - ordersAtOnce) * fault) / (faults + 1));
+    await untilOrStalled(
+      corvo,
+      async () => (await finishedOrders()) >= ((orders - ordersAtOnce) * fault) / (faults + 1),
+    );
     if (fault % 2 === 1) {
       const leader = await leaderOf(nodes);
       await Promise.all([workers[((fault - 1) / 2) % workers.length].killAndRestart(), leader.kill()]);
@@ -109,9 +130,11 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
   await placing;
 
   services.hasOutage = false;
-  const unfinished = ["pending", "scheduled", "retrying", "active", "held"] as const;
   for (let round = 0; round < 5; round++) {
-    await until(async () => (await finishedOrders()) === orders && (await count(corvo, unfinished)) === 0);
+    await untilOrStalled(
+      corvo,
+      async () => (await finishedOrders()) === orders && (await count(corvo, unfinished)) === 0,
+    );
     if ((await count(corvo, ["dead"], ["orders"])) === 0) break;
     await retryDeadJobs();
   }
