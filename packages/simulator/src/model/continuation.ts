@@ -23,6 +23,7 @@ export function reopenStep(state: State, job: Job, step: Step): void {
   const child = state.jobs.get(step.childJobId);
   const dormant = step.childJobId && (!child || ended(child)) ? "until leased" : undefined;
   step.onlyChecksChild = false;
+  if (child) child.hasReportedUndos = false;
   if (step.finishedVersion < (rollbackOf(job)?.createdVersion ?? 0) && !isWithdrawn(step))
     changeStep(state, job, step, { state: "open", dormant });
   else
@@ -136,7 +137,10 @@ function continuesUndoing(job: Job, { fromStep = "", fromStart = false, keepStep
 /** Makes the parent wait for a child that runs again, if it still can. */
 export function reattachChild(state: State, child: Job): void {
   const origin = originOf(state, child);
-  if (!origin || !takesOutcome(...origin)) return;
+  if (!origin || !takesOutcome(...origin)) {
+    child.hasReportedUndos = rollbackOf(child) !== undefined;
+    return;
+  }
   if (!isOpen(origin[1])) reopenStep(state, ...origin);
   origin[1].dormant = undefined;
   child.inStartedWorkflow = true;

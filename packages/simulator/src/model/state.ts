@@ -194,6 +194,8 @@ export interface Job {
   cancellation?: Cancellation;
   /** Set while the job is being cancelled by force. */
   isForced?: boolean;
+  /** Set while a child continues its rollback without its parent. */
+  hasReportedUndos?: boolean;
   /** A function that follows an earlier version than this may have run without a record. */
   uncertainBefore?: number;
   /** Whether the job's next lease continues a suspended attempt, which rate limits neither delay nor count. */

@@ -214,7 +214,9 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   const [caller, call] = originOf(state, child) ?? [];
   if (caller && call && hasSkippedUndos && (isOpen(call) || isWithdrawn(call)) && !call.detached)
     markBlocking(caller, call);
-  else if (child.call && childUndoUnfinished && !(call && isOpen(call))) noteIntervention(state, child);
+  else if (child.call && childUndoUnfinished && !(call && isOpen(call)) && !child.hasReportedUndos)
+    noteIntervention(state, child);
+  child.hasReportedUndos = false;
   const leavesUndos = outcome === "succeeded" && mayLeaveUndos(state, child);
   if (caller && call && (isOpen(call) || isWithdrawn(call)) && (childHasUndos || leavesUndos))
     markChildHasUndos(caller, call);

@@ -168,7 +168,8 @@ export function reportToParent(
 
 /** No call will say what this child has left to undo, so its ancestors need a reviewer before they replace it. */
 function noteUnreportedUndos(s: State, row: number, state: number): void {
-  if (readDocument(s, row).parentStepEnd > 0 && mayHaveWorkToUndo(state, recordsOf(s, row))) noteIntervention(s, row);
+  if (readDocument(s, row).parentStepEnd === 0 || findJournal(s, row)?.hasReportedUndos) return;
+  if (mayHaveWorkToUndo(state, recordsOf(s, row))) noteIntervention(s, row);
 }
 
 function mayHaveWorkToUndo(state: number, steps: Uint8Array[]): boolean {

@@ -64,10 +64,15 @@ export function reopenCall(run: Run, call: Step): void {
   if (isNeededByRollback(run, call)) changeStep(run, call, { state: StepState.OPEN });
   else changeStep(run, call, { inserted, childUndoUnfinished: false, ...withoutOutcome });
   const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
-  call.isDormant = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row)) < 0;
+  const child = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row));
+  call.isDormant = child < 0;
   call.childSeq = s.foundSeq;
   if (call.isDormant) journal.dormant++;
-  else failLaterIfDeadlocked(run, call);
+  else {
+    const childJournal = findJournal(s, child);
+    if (childJournal !== undefined) childJournal.hasReportedUndos = false;
+    failLaterIfDeadlocked(run, call);
+  }
 }
 
 /** Reports whether a call had an error before the rollback, which the replay must get again in order to reach the later undos. */
@@ -311,11 +316,12 @@ export function parentThatWouldWait(s: State, job: ArchivedJobReader, queue: Que
 /** Makes the parent wait for a child that runs again, if it still can. */
 export function reattachChild(s: State, row: number, job: ArchivedJobReader, queue: Queue): void {
   const { run, call } = originOf(s, job, queue) ?? {};
-  if (run === undefined || call === undefined) return;
-  if (!call.isOpen) {
-    if (!canReopen(run, call)) return;
-    awaitChildAgain(run, call);
+  if (run === undefined || call === undefined || !(call.isOpen || canReopen(run, call))) {
+    const journal = findJournal(s, row);
+    if (journal !== undefined) journal.hasReportedUndos = journal.hasRollback;
+    return;
   }
+  if (!call.isOpen) awaitChildAgain(run, call);
   endDormancy(run, call);
   markStartedWorkflow(s, row);
   if (call.isCancelling) alignChildLater(run, call);

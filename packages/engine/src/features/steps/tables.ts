@@ -25,13 +25,14 @@ export const usesSteps = jobFlag(16);
  * - `hasUncheckedCost` is set while a per-job budget has to wait for running steps before it may stop the job.
  * - `isForced` tells a job that is finishing to stop its children at once.
  * - `hadUndo` is set once a step has an undo, and `hasRollback` while one of the records has the kind `rollback`.
+ * - `hasReportedUndos` marks a child that continues its rollback without its parent, which has been told that undos are left.
  */
 export const journalTable = defineTable({
   kind: 25,
   owner: "namespace",
   numbers: ["lastStep", "lastSignal", "lastCarryOver", "epochFence", "epochSerial", "size", "suspension", "dormant"],
   integers: ["version", "steps", "signals", "needed"],
-  flags: ["hasUncheckedCost", "isForced", "hadUndo", "hasRollback"],
+  flags: ["hasUncheckedCost", "isForced", "hadUndo", "hasRollback", "hasReportedUndos"],
 });
 export type Journal = RowIn<typeof journalTable>;
 
