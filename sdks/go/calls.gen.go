@@ -261,8 +261,8 @@ type CreateJobTokenOptions struct {
 	// by default.
 	Questions bool
 
-	// Signals is the names of the signals that the token may send to the job. By default it may send none. The list
-	// can have at most 16 items.
+	// Signals lists the names of the signals that the token may send to the job. By default it may send none. The
+	// list can have at most 16 items.
 	Signals []string
 }
 
@@ -445,7 +445,7 @@ type AgentPosition struct {
 // use limits, a group and a sequence together. While it waits for a limit or for its sequence, the job is
 // `pending` and uses no attempt.
 type Flow struct {
-	// Limits is the limits that the job must fit into before it starts. A job can use up to 4 limits, and each
+	// Limits lists the limits that the job must fit into before it starts. A job can use up to 4 limits, and each
 	// limit only once. Create the limits with `Limits.Put` first.
 	Limits []LimitUse
 
@@ -657,7 +657,7 @@ type ScheduleInfo struct {
 	// LastRunAt is when the schedule last created a job, including manual runs.
 	LastRunAt time.Time
 
-	// RecentOutcomes is how the schedule's last five finished jobs ended, newest first: `completed`, `dead` or
+	// RecentOutcomes lists how the schedule's last five finished jobs ended, newest first: `completed`, `dead` or
 	// `cancelled`. A job that you have retried appears once for each time that it finished.
 	RecentOutcomes []string
 }
@@ -789,7 +789,7 @@ type JobInfo struct {
 	// FailedAt is when the job last failed or moved to the `dead` state.
 	FailedAt time.Time
 
-	// Errors is the errors from the job's failed attempts, oldest first. Corvo keeps up to the last 100.
+	// Errors lists the errors from the job's failed attempts, oldest first. Corvo keeps up to the last 100.
 	Errors []JobError
 
 	// Agent is the limits, current iteration and cost of an agent job. This field is not set for other jobs.
@@ -828,7 +828,7 @@ type JobInfo struct {
 	// job has -2.
 	ChainStep int
 
-	// WaitingFor is the job's dependencies that have not been completed. The job cannot run until this list is
+	// WaitingFor lists the job's dependencies that have not been completed. The job cannot run until this list is
 	// empty.
 	WaitingFor []Dependency
 
@@ -867,8 +867,8 @@ type JobInfo struct {
 	// worker.
 	Suspended bool
 
-	// Holds is why the job is held, newest first, except that a question comes last. A finished job lists the holds
-	// that still need a decision, which hold it again if it is retried.
+	// Holds lists why the job is held, newest first, except that a question comes last. A finished job lists the
+	// holds that still need a decision, which hold it again if it is retried.
 	Holds []HoldInfo
 
 	// Cancelling is true if the job has been asked to cancel or is rolling back, and has yet to finish undoing its

@@ -1151,10 +1151,11 @@ type CountJobsOptions struct {
 	// Filter selects the jobs to count. By default all jobs are counted.
 	Filter *JobFilter
 
-	// By is the fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
-	// separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them
-	// counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
+	// By lists the fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
+	// `sequence`, `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field
+	// is counted separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at
+	// several of them counts once for each. If you omit this list, you get only the total. The list can have at
+	// most 8 items.
 	By []string
 
 	// Prefix counts only the field values that start with this text, which is useful for autocomplete.
@@ -1501,7 +1502,7 @@ func (g *Budgets) Billing(ctx context.Context, o BillingOptions) ([]BillingRow, 
 
 // LimitOptions holds the options of [Limits.Put].
 type LimitOptions struct {
-	// Queues is the queues whose jobs can use the limit by naming it. A limit needs at least one queue or one
+	// Queues lists the queues whose jobs can use the limit by naming it. A limit needs at least one queue or one
 	// pattern. The list can have at most 100 items.
 	Queues []string
 
@@ -1521,10 +1522,10 @@ type LimitOptions struct {
 	// in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
 	Burst int
 
-	// Patterns is the patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This
-	// includes jobs that are already waiting or running, and queues that are created later. A job that does not
-	// name the limit uses one unit of the empty key. To create or change a limit with patterns, you also need the
-	// permission `queues:configure`. The list can have at most 25 items.
+	// Patterns lists the patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job.
+	// This includes jobs that are already waiting or running, and queues that are created later. A job that does
+	// not name the limit uses one unit of the empty key. To create or change a limit with patterns, you also need
+	// the permission `queues:configure`. The list can have at most 25 items.
 	Patterns []string
 }
 
@@ -1694,8 +1695,8 @@ type WebhookOptions struct {
 	// ID is the ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID.
 	ID string
 
-	// Events is the event types to send, such as `completed` or `dead`. The default for a new webhook is `*`, which
-	// means all types. An unknown type is rejected. The list can have at most 64 items.
+	// Events lists the event types to send, such as `completed` or `dead`. The default for a new webhook is `*`,
+	// which means all types. An unknown type is rejected. The list can have at most 64 items.
 	Events []string
 
 	// Secret is a secret that Corvo uses to sign deliveries. Omit it to keep the current secret. An empty string is
@@ -1790,7 +1791,7 @@ func (g *Webhooks) Deliveries(ctx context.Context, webhookID string, o ListWebho
 
 // RedeliverWebhookOptions holds the options of [Webhooks.Redeliver].
 type RedeliverWebhookOptions struct {
-	// EventIDs is the IDs of the events to retry. By default, all of the webhook's dead letters are retried. The
+	// EventIDs lists the IDs of the events to retry. By default, all of the webhook's dead letters are retried. The
 	// list can have at most 1,000 items.
 	EventIDs []string
 }
@@ -1855,18 +1856,18 @@ type ServerInfo struct {
 	// only the 16 MiB limit on requests applies.
 	PayloadBytesMax int64
 
-	// Features is the optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`.
-	// An older server would ignore the options of a feature that it does not list.
+	// Features lists the optional features that the server supports, such as `flow`, `time_limit` and
+	// `watch_leases`. An older server would ignore the options of a feature that it does not list.
 	Features []string
 }
 
 // PreviewRetryResult is the result of `PreviewRetry`. Both lists are in the order in which the steps were
 // created.
 type PreviewRetryResult struct {
-	// RepeatedSteps is the steps that run again or continue when the handler reaches them.
+	// RepeatedSteps lists the steps that run again or continue when the handler reaches them.
 	RepeatedSteps []PreviewedStep
 
-	// KeptSteps is the steps that return their recorded result or error.
+	// KeptSteps lists the steps that return their recorded result or error.
 	KeptSteps []PreviewedStep
 }
 
@@ -1936,10 +1937,10 @@ type WaitReason struct {
 	// Until is when the reason will stop applying without any intervention, if that time is known.
 	Until time.Time
 
-	// JobIDs is the IDs of up to 10 other jobs that are involved.
+	// JobIDs lists the IDs of up to 10 other jobs that are involved.
 	JobIDs []string
 
-	// Workers is the IDs of up to 10 workers that are involved.
+	// Workers lists the IDs of up to 10 workers that are involved.
 	Workers []string
 
 	// Name is the name of the budget, policy or state that is involved.
@@ -1978,8 +1979,8 @@ type RootCause struct {
 	// Reason its most important reason, with a remedy if there is one.
 	Reason *WaitReason
 
-	// ViaJobIDs is the IDs of the first 10 jobs between the explained job and that job, each of which waits for the
-	// next.
+	// ViaJobIDs lists the IDs of the first 10 jobs between the explained job and that job, each of which waits for
+	// the next.
 	ViaJobIDs []string
 }
 
@@ -2104,7 +2105,7 @@ type Retention struct {
 
 // WaitingSteps is the steps at which suspended jobs are waiting.
 type WaitingSteps struct {
-	// Steps is the steps, starting with the one that has the most jobs.
+	// Steps lists the steps, starting with the one that has the most jobs.
 	Steps []WaitingStep
 
 	// Suspended is the number of suspended jobs. Each job counts once, even if its steps are not listed.
@@ -2155,7 +2156,7 @@ type QueueTotals struct {
 	// Paused is the number of matching queues that are paused.
 	Paused int
 
-	// PausedPatterns is the paused patterns that overlap this pattern, even if they match no queue yet.
+	// PausedPatterns lists the paused patterns that overlap this pattern, even if they match no queue yet.
 	PausedPatterns []string
 
 	// Pending is the number of jobs that are waiting for a worker.
@@ -2275,7 +2276,7 @@ type ClusterStatus struct {
 	// Snapshot holds details of this node's snapshots.
 	Snapshot SnapshotInfo
 
-	// Nodes is the nodes in the cluster.
+	// Nodes lists the nodes in the cluster.
 	Nodes []NodeInfo
 
 	// LiveJobs is the number of unfinished jobs.
@@ -2287,13 +2288,13 @@ type ClusterStatus struct {
 	// SearchIndex is the status of this node's search index.
 	SearchIndex SearchIndexStatus
 
-	// LeaderChanges is the last 20 leader changes that this node has seen since it started, newest first.
+	// LeaderChanges lists the last 20 leader changes that this node has seen since it started, newest first.
 	LeaderChanges []LeaderChange
 
 	// Shards is the number of shards.
 	Shards int
 
-	// Groups is the status of each shard. It is returned only if there are several shards and you have access to
+	// Groups lists the status of each shard. It is returned only if there are several shards and you have access to
 	// all queues in the `default` namespace. In that case, the top-level leader, term and state hash describe shard
 	// 0, and the top-level counters are totals for all shards.
 	Groups []ShardStatus
@@ -2322,8 +2323,8 @@ type ClusterStatus struct {
 	// limits the finished jobs of all queues together.
 	DefaultRetention *Retention
 
-	// SettingDifferences is the flags that should be equal on all nodes, but are not. They are returned only if you
-	// have access to all queues in the `default` namespace.
+	// SettingDifferences lists the flags that should be equal on all nodes, but are not. They are returned only if
+	// you have access to all queues in the `default` namespace.
 	SettingDifferences []SettingDifference
 }
 
@@ -2454,8 +2455,8 @@ type ArchiveStatus struct {
 	// LostRecords is the damaged records of which no node has an intact copy.
 	LostRecords int
 
-	// LostJobIDs is up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its
-	// ID has zeros in that place. You can use such an ID to delete the job.
+	// LostJobIDs lists up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown,
+	// its ID has zeros in that place. You can use such an ID to delete the job.
 	LostJobIDs []string
 
 	// RepairedRecords is the records that the node has repaired since it started.
@@ -2568,7 +2569,7 @@ type ShardStatus struct {
 	// EventsPerSecond is the shard's load, measured in job events per second over about the last 10 seconds.
 	EventsPerSecond float64
 
-	// Namespaces is the namespaces that the shard stores, sorted by name. The list is empty if your role may not
+	// Namespaces lists the namespaces that the shard stores, sorted by name. The list is empty if your role may not
 	// list namespaces.
 	Namespaces []string
 }
@@ -2646,17 +2647,18 @@ type WorkerInfo struct {
 	// Order is the operator command that is in effect for the worker: `quiet`, `stop`, or empty for none.
 	Order string
 
-	// Capabilities is the operator commands that the worker supports: `quiet`, `stop` or both. If the list is
+	// Capabilities lists the operator commands that the worker supports: `quiet`, `stop` or both. If the list is
 	// empty, a command only stops Corvo from giving the worker new jobs.
 	Capabilities []string
 
 	// Version is the version of the worker's application, if the worker has reported it.
 	Version string
 
-	// JobIDs is the IDs of up to 100 jobs that are currently leased to the worker.
+	// JobIDs lists the IDs of up to 100 jobs that are currently leased to the worker.
 	JobIDs []string
 
-	// Patterns is the patterns that the worker fetches from. `Queues` includes the existing queues that match them.
+	// Patterns lists the patterns that the worker fetches from. `Queues` includes the existing queues that match
+	// them.
 	Patterns []string
 }
 
@@ -2774,7 +2776,7 @@ type Identity struct {
 	// Role is your main role.
 	Role string
 
-	// Roles is the custom roles that you have in addition to your main role.
+	// Roles lists the custom roles that you have in addition to your main role.
 	Roles []string
 
 	// Namespace is the namespace that you belong to.
@@ -2871,7 +2873,7 @@ type Role struct {
 	// Name is the name of the role.
 	Name string
 
-	// Permissions is the permissions that the role grants.
+	// Permissions lists the permissions that the role grants.
 	Permissions []Permission
 
 	// CreatedAt is when the role was created.
@@ -2891,8 +2893,8 @@ type Permission struct {
 	// path that follows `/api/v1/`. Use `*` to match all resources, or a trailing `*` to match a prefix.
 	Resource string
 
-	// Actions is the allowed actions, such as `read`, `write`, `delete` or `pause`. `write` includes every action
-	// except `read`, and `*` includes all actions. The list can have at most 100 items.
+	// Actions lists the allowed actions, such as `read`, `write`, `delete` or `pause`. `write` includes every
+	// action except `read`, and `*` includes all actions. The list can have at most 100 items.
 	Actions []string
 }
 
@@ -2925,7 +2927,7 @@ type SignOnSettings struct {
 
 // AuditPage is a page of the audit log.
 type AuditPage struct {
-	// Entries is the matching entries, newest first.
+	// Entries lists the matching entries, newest first.
 	Entries []AuditEntry
 
 	// Total is the total number of entries that match the filters.
@@ -3128,7 +3130,7 @@ type JobCounts struct {
 	// Total is the total number of matching jobs.
 	Total int64
 
-	// Counts is the counts for each field, in the order of `by`. Within a field, the most frequent values come
+	// Counts lists the counts for each field, in the order of `by`. Within a field, the most frequent values come
 	// first.
 	Counts []JobCount
 
@@ -3230,7 +3232,7 @@ type ChainInfo struct {
 	// Step is the position of the latest step that has been enqueued, starting at 0.
 	Step int
 
-	// Steps is the chain's steps, in order.
+	// Steps lists the chain's steps, in order.
 	Steps []ChainStepInfo
 
 	// OnFailure is the job that runs if the chain fails.
@@ -3257,13 +3259,13 @@ type ChainStepInfo struct {
 
 // Dependencies is a job's dependencies, and the jobs that depend on it.
 type Dependencies struct {
-	// DependsOn is the jobs that this job depends on, in the order of its `DependsOn` list.
+	// DependsOn lists the jobs that this job depends on, in the order of its `DependsOn` list.
 	DependsOn []corvo.Dependency
 
 	// Waiting is how many of the dependencies have not been completed. The job cannot run until this number is 0.
 	Waiting int
 
-	// Dependents is the IDs of up to 1,000 jobs that depend on this job, oldest first.
+	// Dependents lists the IDs of up to 1,000 jobs that depend on this job, oldest first.
 	Dependents []string
 }
 
@@ -3289,7 +3291,8 @@ type Children struct {
 	// Deleted is the number of children that were deleted before they finished.
 	Deleted int64
 
-	// Jobs is a page of the children, newest first. The list is empty if the server runs without its search index.
+	// Jobs lists a page of the children, newest first. The list is empty if the server runs without its search
+	// index.
 	Jobs []FoundJob
 
 	// Cursor is the value to pass as `Cursor` to get the next page. It is empty on the last page.
@@ -3382,8 +3385,8 @@ type FoundJob struct {
 	// Flow is the job's limits, group and sequence, if it has any.
 	Flow *corvo.Flow
 
-	// Holds is why the job is held, newest first, except that a question comes last. It is empty unless the job is
-	// held.
+	// Holds lists why the job is held, newest first, except that a question comes last. It is empty unless the job
+	// is held.
 	Holds []corvo.HoldInfo
 
 	// Suspended is true if the job is suspended until a step finishes. Its state is then `scheduled` or `held`.
@@ -3457,8 +3460,8 @@ type UsageSummary struct {
 	// Totals is the total usage in the period.
 	Totals UsageTotals
 
-	// Groups is the usage of each group. Hours and days are sorted oldest first, and other groups by cost, highest
-	// first.
+	// Groups lists the usage of each group. Hours and days are sorted oldest first, and other groups by cost,
+	// highest first.
 	Groups []UsageGroup
 }
 
@@ -3546,14 +3549,14 @@ type BulkPreview struct {
 	// ExpiresAt is when the token expires.
 	ExpiresAt time.Time
 
-	// Groups is the number of matching jobs for each queue, state and reason for waiting, largest group first.
+	// Groups lists the number of matching jobs for each queue, state and reason for waiting, largest group first.
 	Groups []BulkGroup
 
-	// Sample is the IDs of the first few matching jobs.
+	// Sample lists the IDs of the first few matching jobs.
 	Sample []string
 
-	// DamagedJobIDs is the jobs that were left out although they may match, because their payloads are damaged on
-	// disk. At most 100 are listed.
+	// DamagedJobIDs lists the jobs that were left out although they may match, because their payloads are damaged
+	// on disk. At most 100 are listed.
 	DamagedJobIDs []string
 }
 
@@ -3605,7 +3608,7 @@ type BulkTask struct {
 	// FinishedAt is when the task finished.
 	FinishedAt time.Time
 
-	// Skipped is the number of jobs that were skipped, keyed by reason, such as `not_found` or `wrong_state`.
+	// Skipped lists the number of jobs that were skipped, keyed by reason, such as `not_found` or `wrong_state`.
 	Skipped map[string]int64
 
 	// MoveToQueue is the destination queue of a `move` action.
@@ -3641,8 +3644,8 @@ type BulkItemOutcome struct {
 
 // EventPage is a page of stored events.
 type EventPage struct {
-	// Events is the events, oldest first. If some of the events that you asked for are no longer stored, the list
-	// starts with an event of type `gap`.
+	// Events lists the events, oldest first. If some of the events that you asked for are no longer stored, the
+	// list starts with an event of type `gap`.
 	Events []corvo.Event
 
 	// Next is the value to pass as `after` to get the next page.
@@ -3660,7 +3663,7 @@ type LimitInfo struct {
 	// Name is the name of the limit.
 	Name string
 
-	// Queues is the queues whose jobs can use the limit.
+	// Queues lists the queues whose jobs can use the limit.
 	Queues []string
 
 	// Concurrency is the most units that the running jobs of one key can use at once. A job uses one unit unless it
@@ -3698,7 +3701,7 @@ type LimitInfo struct {
 	// BurstIsSet is true if `Burst` was set explicitly, and false if it was computed from `Rate`.
 	BurstIsSet bool
 
-	// Patterns is the patterns of the queues in which the limit applies to every job.
+	// Patterns lists the patterns of the queues in which the limit applies to every job.
 	Patterns []string
 }
 
@@ -3736,7 +3739,7 @@ type LimitKeyInfo struct {
 	// OpensAt is when the key lets jobs start again, if it is waiting for its rate limit or for a pause to expire.
 	OpensAt time.Time
 
-	// Holders is up to 10 of the running jobs that use the key.
+	// Holders lists up to 10 of the running jobs that use the key.
 	Holders []LimitHolder
 
 	// Own is the values that were sent to `Limits.SetKey`, if the key has its own capacity.
@@ -3776,7 +3779,7 @@ type LimitOverride struct {
 
 // LimitKeys is the result of `Limits.Keys`.
 type LimitKeys struct {
-	// Keys is the keys, starting with the one that has the most pending jobs.
+	// Keys lists the keys, starting with the one that has the most pending jobs.
 	Keys []LimitKeyInfo
 
 	// Sampled is true if the limit has so many keys that only some of them were ranked.
@@ -3800,11 +3803,11 @@ type ThroughputMinute struct {
 
 // Stats is the activity of one queue or all queues over time.
 type Stats struct {
-	// Points is the intervals in which there was activity, oldest first. Intervals are one minute long, or ten
+	// Points lists the intervals in which there was activity, oldest first. Intervals are one minute long, or ten
 	// minutes long if they are more than a day old.
 	Points []StatsPoint
 
-	// Bounds is the upper bounds of the buckets in the `wait` and `run` histograms. Each histogram has one extra
+	// Bounds lists the upper bounds of the buckets in the `wait` and `run` histograms. Each histogram has one extra
 	// bucket for larger values.
 	Bounds []time.Duration
 
@@ -3857,11 +3860,11 @@ type StatsPoint struct {
 	// single queue.
 	Scheduled int64
 
-	// Wait is a histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket of
-	// `bounds_ms`.
+	// Wait lists a histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket
+	// of `bounds_ms`.
 	Wait []int64
 
-	// Run is a histogram of how long attempts ran. Each entry is the number of attempts in one bucket of
+	// Run lists a histogram of how long attempts ran. Each entry is the number of attempts in one bucket of
 	// `bounds_ms`.
 	Run []int64
 }
@@ -3896,7 +3899,7 @@ type ErrorGroup struct {
 	// LastJobID is the ID of the last job that failed with this error.
 	LastJobID string
 
-	// Trend is the number of failed attempts in each of the last 48 half hours, oldest first. It counts only
+	// Trend lists the number of failed attempts in each of the last 48 half hours, oldest first. It counts only
 	// failures since this node started, and is empty if there were none.
 	Trend []int
 
@@ -3910,7 +3913,7 @@ type ErrorGroup struct {
 
 // ErrorComparison is what distinguishes the jobs of an error group from completed jobs.
 type ErrorComparison struct {
-	// Facts is up to 20 values that are more common among the failed jobs, largest difference first.
+	// Facts lists up to 20 values that are more common among the failed jobs, largest difference first.
 	Facts []ErrorFact
 
 	// Failed is the number of failed jobs that were compared.
@@ -3996,7 +3999,7 @@ type RateLimits struct {
 
 // QueueGroups is the result of `Groups`.
 type QueueGroups struct {
-	// Groups is the groups, starting with the one that has the most pending jobs.
+	// Groups lists the groups, starting with the one that has the most pending jobs.
 	Groups []GroupInfo
 
 	// Sampled is true if the queue has so many groups that only some of them were ranked.
@@ -4043,10 +4046,10 @@ type WebhookInfo struct {
 	// jobs.
 	URL string
 
-	// Events is the event types that the webhook receives, such as `completed` or `Dead`. `*` means all types.
+	// Events lists the event types that the webhook receives, such as `completed` or `Dead`. `*` means all types.
 	Events []string
 
-	// Queues is the queues whose events the webhook receives. If the list is empty, it receives events from all
+	// Queues lists the queues whose events the webhook receives. If the list is empty, it receives events from all
 	// queues.
 	Queues []string
 
@@ -4166,7 +4169,7 @@ type Restored struct {
 
 // FoundJobs is a page of search results.
 type FoundJobs struct {
-	// Jobs is the matching jobs, in the requested order.
+	// Jobs lists the matching jobs, in the requested order.
 	Jobs []FoundJob
 
 	// Total is the number of matching jobs. It is exact if you filter only by queue and state. For other searches,
@@ -4190,8 +4193,8 @@ type FoundJobs struct {
 	// recent.
 	LogIndex uint64
 
-	// DamagedJobIDs is the jobs that were left out although they may match, because their payloads are damaged on
-	// disk. At most 100 are listed.
+	// DamagedJobIDs lists the jobs that were left out although they may match, because their payloads are damaged
+	// on disk. At most 100 are listed.
 	DamagedJobIDs []string
 }
 
@@ -4209,11 +4212,11 @@ type BulkResult struct {
 	// EstimatedTotal is the number of selected jobs, if the action runs in the background.
 	EstimatedTotal int64
 
-	// Skipped is the number of jobs that were skipped, keyed by reason, such as `not_found` or `wrong_state`.
+	// Skipped lists the number of jobs that were skipped, keyed by reason, such as `not_found` or `wrong_state`.
 	Skipped map[string]int64
 
-	// DamagedJobIDs is the jobs that were not changed because of damage on disk, including those whose payloads the
-	// filter could not read. At most 100 are listed.
+	// DamagedJobIDs lists the jobs that were not changed because of damage on disk, including those whose payloads
+	// the filter could not read. At most 100 are listed.
 	DamagedJobIDs []string
 }
 

@@ -95,7 +95,11 @@ function packageCode(model, wholeModel) {
   const callName = ({ path }) => path.split(".").map(exported).join(".");
   const document = documenter(wholeModel, { valueName, callName, durationUnit: "" });
   const doc = (name, subject, indent, siblings) =>
-    document({ ...subject, doc: startingWith(name, subject.goDisabledDoc || subject.doc) }, `${indent}// `, siblings);
+    document(
+      { ...subject, doc: startingWith(name, subject.goDisabledDoc || subject.doc, subject.shape) },
+      `${indent}// `,
+      siblings,
+    );
   const struct = (name, values, isInput) => [
     `type ${name} struct {`,
     values.map((value, i) => [
@@ -163,10 +167,12 @@ const verbs = [
 ];
 
 /** By Go's convention, a comment starts with the name of what it describes. */
-function startingWith(name, comment) {
+function startingWith(name, comment, shape) {
   const text = comment.replace(/^Pass this value as/, "The value to pass as");
   const [, verb] = verbs.find(([pattern]) => pattern.test(text)) ?? [];
-  return verb === undefined ? text : `${name} ${verb}${lowerFirst(text)}`;
+  if (verb === undefined) return text;
+  const isCollection = shape === "list" || shape === "map";
+  return `${name} ${isCollection && verb === "is " ? "lists " : verb}${lowerFirst(text)}`;
 }
 
 /** These fields are not in a call's struct of options, because call options such as WithNote set them. */
