@@ -5,8 +5,8 @@ import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
 
 /**
- * Starts listening on the address given by `--bind`. Incoming connections wait until a listener is attached to the
- * returned port. If `beside` is another open port, the two ports share one connection limit.
+ * Starts listening on the address given by `--bind`. Incoming connections wait until a request handler is attached to
+ * the returned port. If another open port is passed as `beside`, the two ports share one connection limit.
  */
 export async function openPort(
   { port, host, connectionsMax, tls, clock }: ServerOptions,

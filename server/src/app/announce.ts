@@ -36,10 +36,11 @@ export function announceStart(options: ServerOptions, log: Log): void {
     );
 }
 
-/** Logs the ready line, which lists every port that the server listens on. */
+/** Logs the "corvo server ready" message, which lists every port that the server listens on. */
 export function announceReady({ address, streamAddresses }: Listening, node: NodeDeps, guard: Guard): void {
   const { shards, membership, options, log } = node;
-  // A node that is still waiting for the leader's data does not know yet whether any API keys exist.
+  // Warn if authentication is off. We skip the warning on a new node that is still copying the leader's data, because
+  // that node does not know yet whether any API keys exist.
   if (guard.directory.open && !membership?.receivesCopy)
     warnUnauthenticated([address, ...streamAddresses.values()], options, log);
   if (options.adminPassword !== "" && options.adminPassword.length < passwordLengthMin)

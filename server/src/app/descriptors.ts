@@ -1,24 +1,30 @@
-// Fits the connection limits to the process's limit on file descriptors, so that sockets cannot use up the descriptors
-// that the log needs.
+// Lowers the connection limits to fit the process's limit on open files, so that sockets cannot use up the file
+// descriptors that the Raft log needs.
 import { readFileSync } from "node:fs";
 import { socketsPerConnection } from "@corvo/transport";
 import type { ServerOptions } from "../config/options.js";
 import type { Log } from "../util/log.js";
 
-/** Descriptors reserved for Node itself, outgoing requests such as webhooks, backups, and the dashboard's files. */
+/**
+ * The number of file descriptors reserved for Node.js itself, outgoing requests such as webhooks, backups, and the
+ * dashboard's files.
+ */
 const reserveOfProcess = 1024;
 /**
- * Descriptors reserved for each shard: 512 connections at its peer port, its connections to other nodes, its log, and
- * 64 archive files.
+ * The number of file descriptors reserved for each shard. It covers 512 incoming connections from other nodes, the
+ * outgoing connections to those nodes, the Raft log, and 64 archive files.
  */
 const reserveOfShard = 768;
 /**
- * The fraction of all file descriptors that each kind of socket limited by `socketsPerUseMax` (webhook sockets, for
- * example) may use. It is small enough to leave more than half of the descriptors for files, even when the open file
- * limit is so low that clients get only their minimum of a quarter.
+ * Webhooks, notifications, health checks and unauthenticated connections from other nodes may each use this fraction of
+ * the process's file descriptors. Even with a very low open file limit, where client connections take a quarter of the
+ * descriptors, about half then remain for files.
  */
 const shareOfUse = 1 / 16;
-/** `socketsPerUseMax` is never lowered below this, because other nodes open several connections at the same time. */
+/**
+ * The limit on each kind of socket (`socketsPerUseMax`) is never lowered below this number. The limit also applies to
+ * new connections from other nodes, which open several connections at the same time.
+ */
 const socketsPerUseMin = 8;
 
 /** Returns how many files and sockets this process may have open, or undefined if there is no limit. */
@@ -38,8 +44,9 @@ export function descriptorsMax(limitsFile = "/proc/self/limits"): number | undef
 }
 
 /**
- * Returns the options with their connection limits lowered far enough to leave descriptors for files. That matters
- * because a server that cannot open its log has to stop.
+ * Returns the options with their connection limits lowered, if necessary, so that enough file descriptors remain for
+ * files. Without this, connections could use up all descriptors, and the server would have to stop when it failed to
+ * open its Raft log.
  */
 export function fitConnections(options: ServerOptions, descriptors: number | undefined, log: Log): ServerOptions {
   if (descriptors === undefined) return options;

@@ -1,5 +1,5 @@
-// Routes each call to the shard that stores the caller's namespace. Every shard has its own set of services, which see
-// one replica, one engine and one search index, and this file merges them into a single list of routes.
+// Routes each call to the shard that stores the caller's namespace. Every shard has its own instances of the API
+// services, which work only on that shard's data. This file merges the routes of all shards into a single list.
 import type { Call, Handler, Route } from "@corvo/transport";
 import { confined, Principal } from "../auth/principal.js";
 import { belongsToServer, needsShard } from "../shards/methods.js";
@@ -14,8 +14,9 @@ export function dispatchByNamespace(ofShards: readonly Route[][], namespaces: Na
       const who = call.principal;
       if (!(who instanceof Principal)) return route.handler;
       const shard = namespaces.shardOf(who.namespace);
-      // Normally, authentication has already assigned the namespace to a shard. If it has not, the call fails, because
-      // a job that was stored in shard 0 as a fallback might never be found again.
+      // Authentication normally assigns the caller's namespace to a shard before we get here. If the namespace still
+      // has no shard, the call fails. Falling back to shard 0 would be unsafe, because the namespace could later be
+      // assigned to another shard, where its jobs would not be found.
       if (shard === undefined && mustHaveShard) throw noShardYet(who.namespace);
       if (!isOfServer) call.principal = confined(who);
       return ofShards[shard ?? 0][at].handler;

@@ -1,5 +1,5 @@
-// Serves `--health-bind`, the port for probes that cannot present a client certificate. Its callers are not authenticated,
-// so it shares neither routes nor the connection limit with the API.
+// Serves health checks on the separate port given by `--health-bind`, for probes that cannot present a TLS client
+// certificate. Callers on this port are not authenticated, so the port has its own routes and its own connection limit.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { Socket } from "node:net";
@@ -31,8 +31,8 @@ export async function openHealthPort(
     const [status, body] = responseTo(url.split("?", 1)[0]);
     res.writeHead(status, { "content-type": "application/json", connection: "close" }).end(JSON.stringify(body));
   });
-  // At the limit, the oldest connection is closed. Otherwise idle connections could block the probes and get the node
-  // restarted.
+  // When the connection limit is reached, we close the oldest connection to make room. Otherwise, idle connections
+  // could block the health checks, and the supervisor would restart the node.
   const sockets = new Set<Socket>();
   server.on("connection", (socket) => {
     const [oldest] = sockets;

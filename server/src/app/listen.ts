@@ -1,5 +1,5 @@
-// Puts the API on the network. It combines the RPC routes, the REST handler, the other HTTP routes and the forwarding
-// to the leader into one listener, and closes them in order at shutdown.
+// Starts serving the API. This file combines the RPC routes, the REST handler, the other HTTP routes and request
+// forwarding into one HTTP listener. It also closes these parts in the right order at shutdown.
 
 import type { AddressInfo } from "node:net";
 import type { DescMethod } from "@bufbuild/protobuf";
@@ -48,11 +48,14 @@ import type { Restart } from "./restart.js";
 import { publicRoutes } from "./routes.js";
 import type { Wiring } from "./wiring.js";
 
-/** Some clients send a list of jobs to the route for a single job. Such a request is handled as a batch enqueue. */
+/**
+ * Some clients send a list of jobs to the REST route that enqueues a single job. The server handles such a request as
+ * if it had been sent to the batch route.
+ */
 const enqueueLists = [{ template: "/api/v1/enqueue", listField: "jobs", by: "/api/v1/enqueue/batch" }];
 /** Request fields that existing clients send, and that the REST API accepts even though they have no effect. */
 const redundantFields = [
-  // The server already knows the worker from the lease.
+  // A heartbeat does not need `worker_id`, because each job's lease already records which worker holds it.
   { template: "/api/v1/heartbeat", field: "worker_id" },
   // Corvo 0.3 clients read the settings and send them all back, including the read-only `updated_at`.
   { template: "/api/v1/settings/sso", field: "updated_at" },
@@ -73,12 +76,12 @@ export interface Listening extends Closable {
   connectionFailed(cause: unknown, where: string, peer?: string): void;
 }
 
-/** The options that all protocols share. */
+/** The listener options that are the same for RPC, REST and plain HTTP requests. */
 type Shared = Required<Pick<ListenerOptions, "limits" | "clock" | "authenticate" | "observe" | "onError" | "budget">>;
 
 /**
- * Starts serving all shards. It opens a new port unless `port` is given, which is the case if the port was opened
- * earlier in the startup or by the previous server in this process.
+ * Starts serving the API for all shards. If `port` is given, the server uses that already open port, which was opened
+ * earlier during startup or kept open across a restart. Otherwise, it opens a new port.
  */
 export async function listen(
   wiring: Wiring,
@@ -160,7 +163,8 @@ export async function listen(
       isStopping = true;
       health.set(false);
       stopExpiry();
-      // Long polls and event streams must end before the port closes.
+      // End all long polls and event streams first. They would otherwise stay open and delay the shutdown of the
+      // listener.
       wiring.outputStreams.close();
       for (const { native } of ofShards) {
         native.replica.endLongPolls();
@@ -189,7 +193,10 @@ function placingNamespaces(
   };
 }
 
-/** Creates the object that decides which node serves a request. Returns undefined if this node cannot have peers. */
+/**
+ * Creates the object that decides whether this node serves a request itself or forwards it to the leader. Returns
+ * undefined on a standalone server.
+ */
 function placementOf(wiring: Wiring, rules: ForwardRules, shared: Shared, { metrics }: Observers) {
   const [{ codeq: first }] = wiring.ofShards;
   const clusters = wiring.ofShards.flatMap(({ rpc }) => rpc.cluster ?? []);
@@ -220,8 +227,9 @@ function restHandler(wiring: Wiring, routes: readonly Route[], shared: Shared): 
 }
 
 /**
- * Returns the maximum size of one JSON value in a request, which must hold a payload along with its job's other fields.
- * If payloads are not limited, the limit for a whole message applies.
+ * Returns the maximum size, in bytes, of one JSON value in a request. The limit is larger than the payload limit,
+ * because a value can be a whole job, with a payload and other fields. If payloads are unlimited, the maximum message
+ * size applies.
  */
 function valueBytesMax(payloadBytesMax: number): number {
   return payloadBytesMax === 0 ? transportLimits.messageBytesMax : Math.max(1024 * 1024, 4 * payloadBytesMax);
@@ -277,8 +285,8 @@ function counted(handler: BufferedHandler, { metrics }: Observers): BufferedHand
 }
 
 /**
- * Ends the open calls of callers who have lost their access, because a key or a role has changed or a key has expired.
- * Returns a function that stops the periodic check.
+ * Aborts the open calls of any caller who loses access, for example because an API key was revoked or has expired. The
+ * check runs every second, and after every change to keys or roles. Returns a function that stops the periodic check.
  */
 function endForbiddenCalls(
   { guard, log, clock }: RpcDeps,

@@ -20,7 +20,10 @@ import { Tracing } from "../tracing/spans.js";
 import type { BackgroundWork } from "../util/idle.js";
 import type { Wiring } from "./wiring.js";
 
-/** The running components that follow the applied log entries, such as metrics, events, webhooks and traces. */
+/**
+ * The running components that react to each applied Raft log entry, such as metrics, event streams, webhooks and
+ * traces.
+ */
 export interface Observers {
   readonly metrics: Metrics;
   readonly traces: Tracing | undefined;
@@ -71,7 +74,8 @@ export async function observe({ node, metrics: metricsDeps, ofShards }: Wiring):
         if (commands > 0) traces?.applied(index, commands, waitedMs);
       },
     });
-  // Entries may have been applied before the observers were attached, so each shard catches up once.
+  // Run each shard's `applied` callback once now, because the shard may have applied Raft log entries before the
+  // callback was registered above.
   for (const shard of ofShards) shard.applied();
   return {
     metrics,

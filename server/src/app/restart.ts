@@ -4,24 +4,32 @@ import { sleep, systemClock } from "@corvo/protocol";
 import type { Port } from "@corvo/transport";
 
 /**
- * How long to wait before responding to a restore. Clients must notice that their idle connections were closed before
- * they read the response and send their next request.
+ * How many milliseconds to wait before responding to a restore request. The restart closes idle connections, and
+ * clients need time to notice that. Otherwise, a client could send its next request on a closed connection.
  */
 const closingNoticedMs = 50;
 
-/** Passes a request for a restart, along with the open port, from the running server to `runServer`. */
+/**
+ * Lets the running server ask `runServer` for a restart, and hands over the open network port so that the new server
+ * can reuse it.
+ */
 export class Restart {
   private resolve: (port: Port) => void = () => {};
-  /** Resolves with the port when the server must stop and be replaced. */
+  /**
+   * Resolves when a restart has been requested. The value is the open network port, which the new server takes over.
+   */
   readonly requested = new Promise<Port>((resolve) => {
     this.resolve = resolve;
   });
-  /** Takes the port away from the listener. Returns undefined if the server is stopping. */
+  /**
+   * Detaches the open network port from the running server without closing it, and returns the port. Returns undefined
+   * if the server is already stopping.
+   */
   release: () => Port | undefined = () => undefined;
 
   /**
-   * Requests the restart. Call it once the new data is ready. A restore request should send its response when the
-   * returned promise resolves.
+   * Requests a restart of the server. Call this once the new data, such as a restored backup, is ready on disk. The
+   * handler of a restore request should send its response when the returned promise resolves.
    */
   readonly request = async (): Promise<void> => {
     const port = this.release();

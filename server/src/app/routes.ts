@@ -78,7 +78,10 @@ import type { Tracing } from "../tracing/spans.js";
 import { dispatchByNamespace } from "./dispatch.js";
 import type { ShardWiring, Wiring } from "./wiring.js";
 
-/** Returns a route for every method of the public API. With several shards, each route dispatches by namespace. */
+/**
+ * Returns a route for every method of the public API. If the server has several shards, each route passes a call to the
+ * shard that stores the caller's namespace.
+ */
 export function publicRoutes({ node, backup, ofShards }: Wiring, traces: Tracing | undefined): Route[] {
   const [{ rpc, clusterServices }] = ofShards;
   const ofServer = {
@@ -114,8 +117,9 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
   const interceptors = [
     audit(rpc.guard),
     ...tracing,
-    // `fieldLimits` must run before any interceptor that waits. A decoded request can use much more memory than was
-    // counted against the memory budget, so an oversized request must be rejected before it is held.
+    // `fieldLimits` must run before any interceptor that can make a request wait. A decoded request can take much more
+    // memory than the server has reserved for it, so an oversized request must be rejected immediately instead of
+    // staying in memory.
     fieldLimits(rpc),
     tokenSignals,
     logIndex(rpc),
@@ -132,7 +136,8 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     ...serviceRoutes(clock, WorkerService, workerMethods(native), tracing),
     live.watch,
   ];
-  // Only methods with logic of their own are listed here. All other methods and services are derived from the protos.
+  // This map lists only the services that have hand-written handlers. For any method without such a handler,
+  // `deriveMethod` creates one from the method's `.proto` definition.
   const handWritten = new Map<DescService, Record<string, unknown>>([
     [AdminService, ofServer.admin],
     [AgentService, agentService(services)],

@@ -1,6 +1,6 @@
-// Starts and stops the server. `runServer` is the `corvo server` process with its signals and restarts. `startServer`
-// opens the parts in order: the data directory, the cluster, the shards, the background work and finally the port. They
-// are closed in reverse order.
+// Starts and stops the server. `runServer` implements the `corvo server` command, including signal handling and
+// restarts. `startServer` opens the server's parts in this order: the data directory, the cluster, the shards, the
+// background work and finally the network port. The parts are closed in reverse order.
 
 import type { AddressInfo } from "node:net";
 import { createServer } from "node:net";
@@ -63,8 +63,8 @@ export interface RunningServer {
   readonly failed: Promise<unknown>;
   /**
    * Resolves when the server must restart with new data, because it has restored a backup or received a snapshot from
-   * the leader. The caller must stop this server and start a new server on the resolved port. New connections wait in
-   * the meantime.
+   * the leader. The value is the network port, which stays open. The caller must stop this server and pass that port to
+   * `startServer`. New connections wait in the meantime.
    */
   readonly restart: Promise<Port>;
   /**
@@ -84,18 +84,18 @@ export interface RunningServer {
 /** Options that `corvo dev` sets in addition to the server's flags. */
 export interface RunOptions {
   /**
-   * Called with the server's URL when the server first becomes ready, and not again after a restart. `past` is the
-   * rewound clock, which is only passed if `rewindMs` is set.
+   * Called with the server's URL when the server first becomes ready, and not again after a restart. If `rewindMs` is
+   * set, `past` is the clock that was started in the past, which the callback can move forward.
    */
   ready?: (url: string, past?: Pick<RewoundClock, "isInPast" | "nowMs" | "moveTo" | "catchUp">) => void;
   /** Called after SIGTERM or SIGINT, before the server starts to reject requests. */
   stopping?: () => void;
-  /** Makes time stand still until DevService.AdvanceClock moves it. */
+  /** Freezes the server's clock for tests. Time then advances only through the `DevService.AdvanceClock` RPC. */
   virtualClock?: boolean;
   /**
-   * Starts the clock that timestamps log entries this many milliseconds in the past. The `ready` callback receives that
-   * clock, and must call its `catchUp` method to return to the present. This option has no effect if the server has a
-   * virtual clock or several shards, because each shard would need its own rewound clock.
+   * Starts the clock for job timestamps this many milliseconds in the past, so that `corvo dev` can create jobs with a
+   * history. The `ready` callback receives that clock, and must call its `catchUp` method to return to the present.
+   * This option is ignored if the server has a virtual clock or several shards.
    */
   rewindMs?: number;
 }
@@ -119,7 +119,8 @@ export async function runServer(
   if (past) options = { ...options, logClock: past };
   const log = openLog(options.logLevel, options.logFormat);
   options = fitConnections(options, descriptorsMax(), log);
-  // Other commands exit when their standard output is closed, but a server must keep running.
+  // The CLI normally exits when its standard output is closed. We remove that handler, because a server must keep
+  // running.
   process.stdout.removeAllListeners("error").on("error", () => {});
   killAtFailpoint(process.env.CORVO_FAILPOINT);
   ExitGate.install();
@@ -157,7 +158,10 @@ export async function runServer(
   }
 }
 
-/** The time that the server has to close its files, in addition to the shutdown timeout for running calls. */
+/**
+ * How many milliseconds the server has to close its files during shutdown. This time is added to the shutdown timeout,
+ * which covers waiting for running calls.
+ */
 const closeMsMax = 60_000;
 
 /**
@@ -189,7 +193,8 @@ export async function startServer(
   assertNodeInternals();
   announceStart(options, log);
   if (given === undefined) await assertAddressFree(options);
-  // Everything that is added here is closed in reverse order.
+  // `closers` collects each resource as it is opened, and closes them in reverse order at shutdown or if the startup
+  // fails.
   const closers = new Closers();
   const failure = new FatalFailure(log);
   const restart = new Restart();
@@ -280,9 +285,9 @@ export async function startServer(
 }
 
 /**
- * Resolves with the first signal that asks the server to stop. Another signal ends the process immediately, which loses
- * nothing that was acknowledged. Repeats within the first second are ignored, because Ctrl-C under npm arrives twice,
- * from the terminal and from npm.
+ * Resolves when the process receives a shutdown signal. A second signal exits the process immediately, which loses no
+ * acknowledged writes. A second signal within one second of the first is ignored, because under npm a single Ctrl-C is
+ * delivered twice: by the terminal and by npm.
  */
 function nextSignal(): Promise<NodeJS.Signals> {
   return new Promise((resolve) => {
@@ -363,7 +368,10 @@ function startTimers({ node, ofShards }: Wiring): Closable {
   };
 }
 
-/** Returns options for a server whose time stands still until DevService.AdvanceClock moves it. Tests use it. */
+/**
+ * Returns a copy of the options with a frozen clock, for tests. Time then advances only through the
+ * `DevService.AdvanceClock` RPC.
+ */
 export function withVirtualClock(options: ServerOptions): ServerOptions & { virtualClock: VirtualClock } {
   return { ...options, virtualClock: new VirtualClock(options.clock) };
 }

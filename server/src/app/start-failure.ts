@@ -1,4 +1,4 @@
-// Turns the error of a failed start into a message and a hint that tell the operator what to do.
+// Turns a startup error into a message and a hint that tells the operator what to do.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

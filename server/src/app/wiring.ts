@@ -50,7 +50,9 @@ import { spreadLeaders } from "../shards/spread.js";
 import type { Log } from "../util/log.js";
 import { RecentTimes } from "../util/recent-times.js";
 
-/** Holds the dependencies of all of a server's modules. Those that exist once per shard are in `ofShards`. */
+/**
+ * Holds the shared objects that the server's modules depend on. Objects that exist once per shard are in `ofShards`.
+ */
 export interface Wiring {
   readonly node: NodeDeps;
   readonly backup: BackupDeps;
@@ -69,7 +71,10 @@ export interface ShardWiring {
   readonly clusterServices: ClusterServiceDeps;
   readonly live: LiveDeps;
   readonly codeq: CodeqDeps;
-  /** Call this after each log entry that the shard has applied. */
+  /**
+   * Notifies the components that wait for changes, such as event streams. Call this whenever the shard has applied a
+   * Raft log entry.
+   */
   applied(): void;
 }
 
@@ -103,11 +108,11 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   );
   const namespaces = new NamespaceShards(shards, firstCopy);
   const mayBeRevoked: GuardOptions["mayBeRevoked"] = (who, access) => {
-    // The admin password comes from a flag. Unlike an API key, it is not stored in shard 0, so no change in that shard
-    // can have revoked it.
+    // This function reports whether a credential may have been revoked without this node knowing. That cannot happen to
+    // the admin password, because it comes from a command-line flag and not from replicated data.
     if (who.identity.credential === "password") return false;
-    // Backups, exports and metrics expose data from all shards. For these calls, `hasOutdatedKeys` is checked on every
-    // shard, and not only on the caller's shard.
+    // Backups, exports and metrics expose data from all shards. For these calls, we check in every shard whether this
+    // node may have missed a change to the API keys. For other calls, we check only the caller's shard.
     const shown = access?.scope === Scope.cluster ? dependent : [dependent[namespaces.shardOfCaller(who)]];
     return shown.some((cluster) => cluster?.hasOutdatedKeys);
   };

@@ -1,5 +1,5 @@
-// Lets forwarding wait for a writable stream to accept more data, so that a slow reader cannot make this node buffer
-// without limit.
+// Provides helpers that wait until a writable stream can accept more data. Request forwarding uses them so that a slow
+// reader cannot make this node buffer unlimited data.
 import type { Writable } from "node:stream";
 
 /** Resolves when a stream can take more data or has closed. It removes its listeners afterwards. */

@@ -27,14 +27,17 @@ import { leaderHeader, requestHeaders, withTimeLeft } from "./forward-headers.js
 import { relayResponse } from "./forward-response.js";
 import type { RetryableRequest } from "./retryable.js";
 
-/** The pause between two attempts, because the other nodes may not know yet that the leader is gone. */
+/**
+ * How many milliseconds to wait before forwarding a request again. The pause gives the cluster time to notice that the
+ * leader is gone.
+ */
 const pauseMs = 25;
 /**
- * A request is not retried once this many of its attempts have ended with an unknown outcome. The limit exists because
- * the request itself may be what breaks the connection to the leader.
+ * If the connection to the leader breaks after a request was sent, the request's outcome is unknown. We stop retrying
+ * after this has happened this many times, because the request itself may be what breaks the connection.
  */
 const lossesMax = 10;
-/** A body above this size is read only after its caller has been authenticated. */
+/** A request body larger than this many bytes is read only after the caller has been authenticated. */
 const shortBodyBytesMax = transportLimits.anonymousMessageBytesMax;
 /**
  * The largest request body that this node forwards. It is twice the message size limit, to allow for gRPC's framing and
@@ -52,12 +55,18 @@ export interface ForwardedCall {
   res: NodeResponse;
   /** Whether the request is an RPC rather than a REST request. */
   isRpc: boolean;
-  /** Authenticates the caller, and throws if it may not send a large request. An unknown caller counts as anonymous. */
+  /**
+   * Authenticates the caller, and throws if the caller may not send a large request. Resolves with undefined if this
+   * node cannot identify the caller, in which case the request is treated as anonymous.
+   */
   admit: (gone: AbortSignal) => Promise<object | undefined>;
   /** Prepares the request so that it can be retried, for example by adding a request ID. */
   retryable: (body: Uint8Array) => RetryableRequest;
   count: CountForwarded;
-  /** Whether the response tells the client where the leader is. */
+  /**
+   * If this is true, a successful response gets a header with the leader's URL, so that the client can call the leader
+   * directly next time.
+   */
   namesLeader?: boolean;
   /**
    * Returns the `Cluster` of the shard to which the next attempt is sent. The shard can change between attempts,
@@ -66,7 +75,10 @@ export interface ForwardedCall {
   reroute?: () => Cluster;
 }
 
-/** Counts forwarded requests by outcome, and their retries. */
+/**
+ * Updates the metrics for forwarded requests. It is called with `repeated` for each retry, and with one of the other
+ * values for a request's final outcome.
+ */
 export type CountForwarded = (outcome: "answered" | "repeated" | "unavailable" | "unknown") => void;
 
 /**
@@ -146,7 +158,8 @@ async function askLeaders(
     }
     if (response === "oversized")
       throw new RpcError("invalid_argument", "", "The request headers are too large. Send fewer or shorter headers.");
-    // Time spent at the leader does not count as waiting for a leader, because a fetch can wait there for a long time.
+    // Extend the deadline for finding a leader by the time that this attempt took. A fetch can spend a long time in a
+    // long poll at the leader, and should still be retried if that leader then fails.
     if (response !== "unsent") untilMs += clock.monotonicMs() - askedMs;
     if (response === "lost" && (++losses === lossesMax || !mayRetry())) {
       count("unknown");
@@ -158,7 +171,7 @@ async function askLeaders(
 }
 
 /**
- * Reports whether the leader rejected a `StreamLifecycle` frame. This requires decoding the body, because the leader
+ * Reports whether the leader rejected a `StreamLifecycle` request. This requires decoding the body, because the leader
  * returns such errors in a response with a successful HTTP status.
  */
 function isRejectedFrame({ url }: NodeRequest, response: LeaderResponse): boolean {
@@ -169,8 +182,9 @@ function isRejectedFrame({ url }: NodeRequest, response: LeaderResponse): boolea
 }
 
 /**
- * Reads the request body. `hold` reserves memory for the bytes read so far, and returns false if there is no room. The
- * credential is checked only if the body is large or the memory for anonymous callers is used up.
+ * Reads the request body into memory. `hold` reserves memory for the bytes read so far, and returns false if none is
+ * available. Small bodies use the memory budget for anonymous callers. The caller is authenticated here only if the
+ * body is large or that budget is used up.
  */
 export async function readBody(
   { req, admit }: ForwardedCall,

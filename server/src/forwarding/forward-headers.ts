@@ -7,12 +7,15 @@ import { leadsHeader } from "../cluster/ask-leader.js";
 /** This request header tells the leader the address of the client. */
 export const clientHeader = "corvo-client";
 /**
- * With this response header, the leader tells the forwarding node who the caller is. The value lists the names under
- * which the caller's usage counts towards per-client limits.
+ * The leader uses this response header to tell the forwarding node who the caller is. The value identifies the caller's
+ * namespace and credential, so that the forwarding node can apply its per-client limits.
  */
 export const knownHeader = "corvo-known";
 
-/** Tells a client the URL of the node that leads the shard of its namespace, so that it can call that node directly. */
+/**
+ * This response header gives a client the URL of the leader for its namespace's shard, so that the client can send
+ * later requests directly to that node.
+ */
 export const leaderHeader = "corvo-leader";
 
 export const encodeNames = (names: readonly string[]): string =>
@@ -20,8 +23,8 @@ export const encodeNames = (names: readonly string[]): string =>
 export const decodeNames = (value: string): string[] => new URLSearchParams(value).getAll("n");
 
 /**
- * Headers that are not forwarded, because they belong to one connection (RFC 9113 §8.2.2) or this node sets them
- * itself.
+ * These headers are not forwarded, either because they apply only to a single connection (RFC 9113 §8.2.2) or because
+ * each node sets them itself.
  */
 const connectionHeaders = new Set([
   "connection",
@@ -36,7 +39,10 @@ const connectionHeaders = new Set([
   knownHeader,
 ]);
 
-/** Returns the headers to send to the leader. The request ID is taken from `response`, where it is already set. */
+/**
+ * Returns the headers for forwarding `request` to the leader. The `X-Request-Id` header is copied from `response`,
+ * because this node has already assigned the ID there.
+ */
 export function requestHeaders(request: NodeRequest, response: NodeResponse): OutgoingHttpHeaders {
   const { te, host } = request.headers;
   return {
@@ -60,7 +66,10 @@ function authorityOf(host = "localhost"): string {
   return host.replace(/[^\w.:[\]~%!$&'()*+,;=@-]|^$/g, "!");
 }
 
-/** Returns the headers with their timeout reduced by `spentMs`, which the client has already waited. */
+/**
+ * Returns a copy of the headers in which the client's timeout is reduced by `spentMs`, the milliseconds that the
+ * request has already spent on this node.
+ */
 export function withTimeLeft(headers: OutgoingHttpHeaders, spentMs: number): OutgoingHttpHeaders {
   const left = { ...headers };
   for (const [name, protocol, unit] of timeoutHeaders) {
@@ -78,9 +87,9 @@ const timeoutHeaders = [
 const timeoutMsMax = 100_000_000;
 
 /**
- * Drops the headers that are not forwarded, and removes trailing white space from the other values. HTTP/2 drops a
- * header with a trailing space as invalid (RFC 9113 §8.2.1). Node.js can produce such a value: it joins a repeated
- * HTTP/1.1 header with the values `a` and an empty string into `a, `.
+ * Removes the headers that must not be forwarded, and trims trailing white space from the remaining values, because
+ * HTTP/2 treats a value with a trailing space as invalid (RFC 9113 §8.2.1). Node.js can create such a value when it
+ * joins a repeated HTTP/1.1 header with `, ` and the last value is empty.
  */
 export function withoutConnection(headers: IncomingHttpHeaders): OutgoingHttpHeaders {
   const kept = Object.entries(headers).filter(([name]) => !name.startsWith(":") && !connectionHeaders.has(name));

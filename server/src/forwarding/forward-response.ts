@@ -23,8 +23,8 @@ export async function relayResponse(
   const status = isGrpc ? takeStatus(head) : undefined;
   if (rest === undefined && !isGrpc) head["content-length"] ??= parts.reduce((sum, { length }) => sum + length, 0);
   res.writeHead(Number(headers[":status"]), head);
-  // `splice` empties `parts` so that the chunks can be garbage collected. Once they have been sent, they no longer
-  // count towards any memory limit.
+  // `splice` empties `parts`, so that the chunks can be garbage collected after they are sent. Keeping them would use
+  // memory that no limit accounts for.
   for (const part of parts.splice(0)) res.write(part);
   if (rest !== undefined) setBodySource(response, rest);
   if (rest !== undefined && !(await pump(rest, res)) && !isGrpc) return abortResponse(response);
@@ -50,7 +50,10 @@ function takeStatus(head: OutgoingHttpHeaders): OutgoingHttpHeaders {
 
 const leaderGone = { "grpc-status": "14", "grpc-message": "The leader has changed. Try again." };
 
-/** Copies the rest of the body. Returns false if the leader went away before the response was complete. */
+/**
+ * Copies the rest of the leader's response body to the client. Returns false if the connection to the leader broke
+ * before the response was complete.
+ */
 async function pump(from: ClientHttp2Stream, res: ServerResponse): Promise<boolean> {
   // The HTTP/2 response object does not say whether it needs to drain, so its underlying stream is used for that.
   const out = "stream" in res ? (res.stream as ServerHttp2Stream) : res;
@@ -69,7 +72,8 @@ async function pump(from: ClientHttp2Stream, res: ServerResponse): Promise<boole
 }
 
 /**
- * Aborts the response to tell the client that it is incomplete. Over HTTP/2, clients read this reset as `unavailable`.
+ * Aborts the response so that the client knows that it is incomplete. Over HTTP/2, this resets the stream, which RPC
+ * clients report as an `unavailable` error.
  */
 function abortResponse(response: NodeResponse): void {
   if ("stream" in response) resetStream(response.stream, constants.NGHTTP2_REFUSED_STREAM);

@@ -20,17 +20,18 @@ const ownMethods = new Set<DescMethod>([
 const codeqStreams = new Set<DescMethod>([ProducerStream.method.stream, WorkerStream.method.stream]);
 const copyMethods = new Set<DescMethod>([AdminService.method.backup, AdminService.method.exportJobs]);
 /**
- * The HTTP paths that need the leader although they are not RPC methods. Every other such path, such as a probe, the
- * metrics or the documentation, is served locally.
+ * Matches the plain HTTP paths that must be served by the leader. All other paths that are not API methods, such as
+ * health checks, metrics and the documentation, are served by the node that receives the request.
  */
 const leaderPaths = /^\/api\/v1\/(events|bulk\/[^/]+\/progress|admin\/restore)$/;
 /** A worker sends this header to have its stream proxied to the leader, instead of being told the leader's address. */
 const proxyStreamHeader = "x-corvo-proxy-stream";
 
 /**
- * Says which node can serve a request. An `own` request is served by whichever node receives it. A `copy` request is a
- * backup or an export, which any node serves once it has caught up with the leader. A `read` needs the current state,
- * and only the leader can serve a `write`.
+ * Classifies a request by which node can serve it. An `own` request is served by whichever node receives it. A `copy`
+ * request is a backup or an export, which any node can serve once it has caught up with the leader. A `read` normally
+ * goes to the leader, but another node may serve it from stale data if there is no leader. A `write` must go to the
+ * leader.
  */
 export type Kind = "own" | "copy" | "read" | "write";
 
@@ -41,7 +42,7 @@ export type Kind = "own" | "copy" | "read" | "write";
 export class ForwardRules {
   readonly #methods: ReadonlyMap<string, DescMethod>;
 
-  /** `published` has the routes of Corvo's API, without gRPC's health and reflection services. */
+  /** `published` lists the routes of Corvo's own API. It must not include gRPC's health and reflection services. */
   constructor(
     published: readonly Route[],
     private readonly table: RestTable,
@@ -56,7 +57,8 @@ export class ForwardRules {
     if (method === undefined) return !leaderPaths.test(path) ? "own" : verb === "GET" ? "read" : "write";
     if (copyMethods.has(method)) return "copy";
     if (ownMethods.has(method)) return "own";
-    // A codeQ stream has its token in its first message, so only its handler can find the shard and the shard's leader.
+    // A codeQ-compatible stream sends its credential in its first message instead of in a header, so we cannot tell yet
+    // which shard it needs. The stream is accepted on this node, and its handler finds the shard's leader later.
     if (this.shards > 1 && codeqStreams.has(method)) return "own";
     if (method === WorkerService.method.streamLifecycle && header[proxyStreamHeader] !== "1") return "own";
     // A bidirectional stream needs HTTP/2. Over HTTP/1.1 it is handled locally, so that the router rejects it.
@@ -73,7 +75,10 @@ export class ForwardRules {
     return this.methodFor(verb, path) === AuthService.method.signIn;
   }
 
-  /** Like `methodOf`, but also for backups and restores over REST, which have a handler of their own. */
+  /**
+   * Returns the RPC method that corresponds to a request. Unlike `methodOf`, this also covers the REST routes for
+   * backup and restore, which are not in the REST route table.
+   */
   methodFor(verb: string, path: string): DescMethod | undefined {
     if (path === "/api/v1/admin/restore" && verb === "POST") return AdminService.method.importJobs;
     return path === "/api/v1/admin/backup" ? AdminService.method.backup : this.methodOf(verb, path);
@@ -102,7 +107,7 @@ export class ForwardRules {
 
 /**
  * Reports whether a request consists of one message with one response. That is true of unary methods, and of a
- * `StreamLifecycle` request that carries a single frame.
+ * `StreamLifecycle` message that is sent as a separate POST request instead of on a stream.
  */
 export function isOneCall(method: DescMethod, header: IncomingRequest["header"]): boolean {
   return (

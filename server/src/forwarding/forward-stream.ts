@@ -32,7 +32,8 @@ export async function forwardStream(
   const stream = http.request(leader.peerAddress, requestHeaders(req, res), { endStream: false });
   endOnlyWhenComplete(stream);
   res.once("close", () => resetStream(stream));
-  // Errors are handled by the `close` event that follows them.
+  // This empty listener keeps a stream error from crashing the process. Every error is followed by a `close` event,
+  // which is handled below.
   stream.on("error", () => {});
   detach("forwarding a stream", send(req, stream));
   const trailers = {};

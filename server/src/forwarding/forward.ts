@@ -1,6 +1,6 @@
-// Decides for one shard whether this node serves a request or forwards it to the leader. The leader receives the
-// request unchanged, so that keys, limits and names are all checked against the leader's state. This node checks the
-// credential only to account for the request's memory, and before it reads a large body.
+// Decides, for one shard, whether this node serves a request or forwards it to the leader. The leader performs the real
+// checks of API keys, limits and names, against its own state. The forwarding node checks the credential only to
+// attribute the request's memory to a client, and before it accepts a large body.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { findVerb, sleep, sleepOrAbort } from "@corvo/protocol";
@@ -31,11 +31,19 @@ import { clientHeader, encodeNames, knownHeader } from "./forward-headers.js";
 import { type ForwardRules, isOneCall } from "./forward-rules.js";
 import { forwardStream } from "./forward-stream.js";
 
-/** How long a request waits for a leader. That is enough for three failed elections. */
+/**
+ * How many milliseconds a request waits for the cluster to elect a leader. This is long enough for three failed
+ * elections.
+ */
 const leaderWaitMs = 10_000;
-/** A read may be served from this node's possibly stale state if no leader is found within this time. */
+/**
+ * If no leader is found within this many milliseconds, this node may serve a read from its own, possibly stale, state.
+ */
 const readWaitMs = 500;
-/** The pause before this node tries again to confirm with a majority that its state is current. */
+/**
+ * Before serving a read, this node confirms with a majority of the nodes that its state is current. If that fails, it
+ * waits this many milliseconds before trying again.
+ */
 const pauseMs = 25;
 const staleHeader = "Corvo-Stale";
 /**
@@ -50,7 +58,8 @@ const allowStaleHeader = "x-corvo-allow-stale";
  */
 export const staleCopyHeader = "corvo-stale-copy";
 /**
- * How long to wait before checking a rejected credential again, so that a new key or permission can reach this node.
+ * If this node does not accept a credential, it waits this many milliseconds and checks again. The API key or
+ * permission may be so new that it has not been replicated to this node yet.
  */
 const newKeyMs = 1_000;
 const anonymousCaller = { anonymous: true };
@@ -104,7 +113,8 @@ export class Forwarding implements Placement {
    */
   async #decideWrite(request: IncomingRequest): Promise<boolean | RpcError> {
     const { cluster } = this;
-    // During an upgrade, the leader may not know a new command at all. This node's replica rejects it and says why.
+    // During a rolling upgrade, the leader may run an older version that does not know this command. We handle the
+    // request on this node instead, which rejects it with an error that explains the problem.
     const method = this.rules.methodOf(request.verb, request.path);
     const verb = method && findVerb(method);
     if (verb !== undefined && cluster.lacksLevelFor(verb)) return true;
@@ -125,8 +135,9 @@ export class Forwarding implements Placement {
   }
 
   /**
-   * Waits until this node has caught up, before it serves a backup or an export. If that fails, the request is
-   * rejected, unless the caller allows stale data in order to rescue the data of an isolated node.
+   * Waits until this node has caught up with the leader, so that it can serve a backup or an export with current data.
+   * If the node cannot catch up, the request is rejected. The caller can allow stale data instead, for example to
+   * rescue the data of an isolated node.
    */
   async #decideCopy(request: IncomingRequest): Promise<true | RpcError> {
     const { clock } = this.cluster;
@@ -164,7 +175,8 @@ export class Forwarding implements Placement {
     }
     const isStale = cluster.isRecent && request.header[noStaleHeader] !== "1";
     if (isStale) request.addHeader(staleHeader, "true");
-    // A read that may not be stale is forwarded, so it waits for a leader and is rejected if none appears.
+    // No leader was found in time. If a stale read is allowed, this node serves the request. Otherwise, the request is
+    // forwarded, which means that it keeps waiting for a leader and is rejected if none is elected.
     return isStale;
   }
 

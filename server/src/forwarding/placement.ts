@@ -27,7 +27,7 @@ import type { ForwardRules } from "./forward-rules.js";
 
 interface PlacementDeps extends Pick<NodeDeps, "namespaces" | "shards"> {
   readonly guard: Guard;
-  /** Identifies codeQ clients, which send a token instead of an API key. */
+  /** Identifies clients of the codeQ-compatible API, which send a token instead of an API key. */
   readonly codeq: Pick<Guard, "peek"> & { needsToken(header: ReturnType<typeof headerOf>, path: string): boolean };
 }
 
@@ -35,7 +35,10 @@ type RequestHead = Parameters<Placement["isHere"]>[0];
 
 /** Finds the shard of each request, and delegates the routing to that shard's `Forwarding`. */
 export class ShardPlacement implements Placement {
-  /** Maps the headers object of each request to a function that returns the request's shard, as currently known. */
+  /**
+   * Remembers how to find each request's shard between `decide` and `forward`. The key is the request's headers object.
+   * The value is a function, because this node may only later learn which shard stores the caller's namespace.
+   */
   private readonly decided = new WeakMap<object, () => number>();
 
   /** `clusters` and `forwardings` have one element for each shard. */
@@ -94,8 +97,9 @@ export class ShardPlacement implements Placement {
   }
 
   /**
-   * Reports whether a request that any node may serve can be served right away. If its key is unknown, this node must
-   * first catch up with shard 0, so that a worker's stream is not rejected because its key is new.
+   * For a request that does not need the leader, reports whether this node can serve it immediately. If this node does
+   * not recognize the API key, it must first catch up with shard 0, which stores the keys. Otherwise, it could reject a
+   * key that was only just created.
    */
   private isKnown(request: RequestHead): boolean {
     const method = this.rules.methodFor(request.verb, request.path);
@@ -126,7 +130,8 @@ export class ShardPlacement implements Placement {
     let who = await peek();
     if (who === undefined) {
       const isCurrent = await namespaces.catchUp(() => !request.isGone());
-      // Each check of a wrong credential counts against its client, so it is repeated only if shard 0 has changed.
+      // Check the credential again only if catching up has changed the API keys or the namespace's shard. Every failed
+      // check counts towards the limit on invalid credentials, after which the client is blocked.
       if (placementKey() !== before) who = await peek();
       if (who === undefined && isCurrent) return "rejected";
     }
@@ -135,8 +140,8 @@ export class ShardPlacement implements Placement {
 }
 
 /**
- * Returns the path under which a request's access rules are looked up. That is the RPC method's path, even for a REST
- * request. A request without an RPC method, such as an HTTP event stream, uses its own path.
+ * Returns the path that is used to look up which permission a request needs. For both RPC and REST requests, this is
+ * the path of the RPC method. A request that has no RPC method, such as an HTTP event stream, uses its URL path.
  */
 function pathOf({ path }: RequestHead, method: DescMethod | undefined): string {
   return method === undefined ? path : methodPath(method);

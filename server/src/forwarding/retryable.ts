@@ -12,7 +12,7 @@ import { decode } from "../util/messages.js";
 
 const { retryId } = LifecycleStreamRequestSchema.field;
 
-/** A request that has been prepared so that it can be sent to one leader after another. */
+/** A forwarded request, prepared so that it can be retried with a new leader if the current leader fails. */
 export interface RetryableRequest {
   /** The headers to add to the request that the leader receives. */
   readonly headers: Readonly<Record<string, string>>;
@@ -22,8 +22,8 @@ export interface RetryableRequest {
 }
 
 /**
- * Adds a request ID if the method supports one and the client sent none. `restBody` is the kind of body of a REST
- * request, and undefined for an RPC.
+ * Prepares a request so that it can be retried safely, by adding a request ID if the method supports one and the client
+ * sent none. `restBody` is the body format of a REST request, and is undefined for an RPC.
  */
 export function retryable(
   method: DescMethod,
@@ -88,8 +88,8 @@ function idInMessage(message: Uint8Array, { number }: DescField): Identified {
     const reader = new BinaryReader(message);
     for (let fields = 1; reader.pos < reader.len; fields++) {
       const [found, wire] = reader.tag();
-      // Parsing blocks the event loop, so it gives up after `limits.valuesMax` fields. It also gives up at a protobuf
-      // group, which could contain any number of nested fields.
+      // Give up on a message with more than `limits.valuesMax` fields, because parsing it would block the event loop
+      // for too long. Also give up at a protobuf group, which could contain any number of nested fields.
       if (fields > limits.valuesMax || wire === WireType.StartGroup) return "unknown";
       if (found === number) return wire === WireType.LengthDelimited && reader.uint32() > 0 ? "given" : "unknown";
       reader.skip(wire, found);
@@ -120,7 +120,8 @@ function withEnvelope(message: Uint8Array, envelopeBytes: number): Uint8Array {
 }
 
 /**
- * Reports whether a REST body has an empty or unreadable request ID, which would override the `Idempotency-Key` header.
+ * Reports whether a JSON body contains a request ID that is empty or cannot be read. An ID in the body takes precedence
+ * over the `Idempotency-Key` header, so such a request cannot be retried safely.
  */
 const hasEmptyId = (json: Uint8Array): boolean => idOf(Buffer.from(json.buffer, json.byteOffset, json.length)) === "";
 

@@ -19,8 +19,9 @@ export function assertCaller(
 }
 
 /**
- * Returns the fields that identify a caller in the server's log. Backups, exports and restores are recorded there
- * instead of in the audit log, which followers cannot write to and a restore replaces.
+ * Returns the fields that identify a caller in the server's log output. Backups, exports and restores are logged there
+ * instead of in the audit log, for two reasons: followers cannot write audit records, and a restore replaces the audit
+ * log.
  */
 export function callerFacts({ principal, peer }: Caller): Record<string, string> {
   const who = principal instanceof Principal ? principal : undefined;
@@ -33,8 +34,8 @@ export function chosenNamespace(caller: Caller): string {
 }
 
 /**
- * Reports whether the caller has selected a namespace other than `default`. A full backup cannot be limited in this
- * way.
+ * Reports whether the caller has selected a namespace other than `default` with the `X-Corvo-Namespace` header. A full
+ * backup always contains all namespaces, so it cannot honor such a selection.
  */
 export function hasChosenTenant(caller: Caller): boolean {
   return !["", defaultNamespace].includes(chosenNamespace(caller));

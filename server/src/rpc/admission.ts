@@ -1,5 +1,5 @@
-// Decides whether a caller may add jobs or job data as part of another request, such as a message on a worker's stream
-// or a request that saves a job's step results.
+// Checks permissions, rate limits and disk space for requests that add jobs or job data without calling `Enqueue`.
+// Examples are a message on a worker's stream, and a request that saves a job's step results.
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type Reason, type Refusal, refuse } from "@corvo/protocol";
 import { accessOf, type Call, type RpcError, restExtensions } from "@corvo/transport";

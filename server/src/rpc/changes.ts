@@ -11,17 +11,22 @@ import { callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 
 /**
- * Counts each call's commands that have not been rejected. Pending commands count too, because a call can end before
- * they are applied.
+ * For each call, the number of Raft commands that it has submitted and that have not been rejected. The audit log uses
+ * this number to tell whether a failed call may have changed data. Commands that are still in flight count too, because
+ * they can be applied after the call has ended.
  */
 const counts = new WeakMap<Call, { commands: number }>();
 
 /**
- * A description of what a call did, for its audit record. A handler sets it if its response has no `decision` field.
+ * Maps a call to a description of what it did, which is stored in the call's audit record. Handlers use this map if
+ * their response message has no `decision` field to carry the description.
  */
 export const decisions = new WeakMap<Call, string>();
 
-/** Counts the commands of a call from now on. Returns a function that says whether the call may have changed something. */
+/**
+ * Starts counting the Raft commands that a call submits. Returns a function that reports whether the call may have
+ * changed any data so far.
+ */
 export function watchChanges(call: Call): () => boolean {
   const count = { commands: 0 };
   counts.set(call, count);
@@ -36,7 +41,10 @@ export function noteChange(call: Call): void {
   if (count !== undefined) count.commands++;
 }
 
-/** Submits a command for a call. Every service must submit its commands through this function. */
+/**
+ * Submits a command to the Raft log on behalf of a call. Every service must submit its commands through this function,
+ * so that the audit log knows whether the call has changed anything.
+ */
 export function submitFor({ replica, guard }: RpcDeps, call: Call, given: Command, reply: Reply): void {
   const command = given.mayContinue === undefined ? { ...given, mayContinue: () => guard.isUnchanged(call) } : given;
   const count = counts.get(call);
@@ -55,7 +63,8 @@ export function submitFor({ replica, guard }: RpcDeps, call: Call, given: Comman
  * Throws if the caller's access has changed. A call that submits several commands must check this before each of them.
  */
 export function checkAccessUnchanged({ guard }: RpcDeps, call: Call): void {
-  // Streams that were opened with a codeQ token are not checked, because they may continue after the token has expired.
+  // Skip the check for streams that were opened with a token of the codeQ-compatible API. Such a stream is allowed to
+  // stay open after its token has expired.
   if (call.method.methodKind === "unary" || principalOf(call)?.isRevocable) guard.checkUnchanged(call);
 }
 
@@ -70,7 +79,10 @@ export function submitChecked(deps: RpcDeps, call: Call, command: Command): Prom
   });
 }
 
-/** Encodes and submits an internal command. Resolves with the engine's response, or rejects with its error. */
+/**
+ * Encodes a command that the server has built itself, and submits it to the Raft log on behalf of a call. Resolves with
+ * the engine's response, or rejects with the engine's error.
+ */
 export function submit<I extends DescMessage>(
   deps: RpcDeps,
   call: Call,

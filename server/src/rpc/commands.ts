@@ -59,7 +59,10 @@ export function commands<S extends DescService>(deps: RpcDeps, service: S): Comm
   return Object.fromEntries(methods.map((method) => [method.localName, command(deps, method)])) as CommandMethods<S>;
 }
 
-/** Implements a command as a Connect method. Pass `rule` only to replace the validation that the proto specifies. */
+/**
+ * Returns a Connect handler that validates a request, submits it to the Raft log as a command, and returns the engine's
+ * response. By default, the validation rules come from the `.proto` file. Pass `rule` to override them.
+ */
 export function command<I extends DescMessage, O extends DescMessage>(
   deps: RpcDeps,
   method: DescMethodUnary<I, O>,
@@ -71,12 +74,15 @@ export function command<I extends DescMessage, O extends DescMessage>(
 }
 
 /**
- * Converts the engine's response to the response for the client. The function must copy any bytes that it needs after
- * it returns.
+ * Converts the engine's response into the response for the client. The engine reuses its buffer afterwards, so the
+ * function must copy any bytes that it returns or keeps.
  */
 type Respond = (response: Uint8Array, call: Call, request: Uint8Array) => Uint8Array;
 
-/** Returns the handler for a command. Without `respond`, the engine's response is returned unchanged. */
+/**
+ * Returns an RPC handler that validates an encoded request and submits it to the Raft log. The optional `respond`
+ * function can transform the engine's response before it is sent to the client.
+ */
 export function commandHandler(deps: RpcDeps, rule: CommandRule, respond: Respond = shortCopy): UnaryHandler {
   return {
     kind: "unary",
@@ -97,9 +103,9 @@ export function commandHandler(deps: RpcDeps, rule: CommandRule, respond: Respon
 }
 
 /**
- * Executes a command that the server itself has built while handling a call to a different method. `commandHandler`
- * cannot be used for this, because it would parse a large command with the request schema of the call's method. Throws
- * if the caller's access has changed.
+ * Executes a command that the server has built itself while handling a call to a different RPC method. Throws if the
+ * caller's access has changed. Do not use `commandHandler` for this purpose: it assumes that the bytes are the call's
+ * own request, and would parse a large command with the wrong schema.
  */
 export function executeOwn(deps: RpcDeps, call: Call, verb: ClientVerb, request: Uint8Array): Promise<Uint8Array> {
   checkAccessUnchanged(deps, call);
@@ -137,8 +143,8 @@ export function submitValid(
 }
 
 /**
- * Throws while memory or disk space is short. A retry of a request that was already executed is accepted, so that the
- * caller learns its job IDs.
+ * Throws if the server is too low on memory or disk space to accept new jobs. A retry of a request that was already
+ * executed is still accepted, so that the caller can learn the IDs of its jobs.
  */
 function acceptNewJobs(
   { replica }: RpcDeps,
@@ -150,7 +156,10 @@ function acceptNewJobs(
     throw toRpcError(refusal);
 }
 
-/** Implements `validate_only`. It throws the error that the command would get, or else returns an empty response. */
+/**
+ * Checks a command without executing it, for a request that sets `validate_only`. Throws the error that the real
+ * request would get, or returns an empty response if it would succeed.
+ */
 export async function dryRun(deps: RpcDeps, call: Call, command: Command, rule?: CommandRule): Promise<Uint8Array> {
   const refusal = await deps.replica.dryRun(command);
   if (refusal !== undefined) throw rule ? refusalOf(rule, refusal) : toRpcError(refusal);
@@ -218,9 +227,10 @@ const limitVerbs = new Set<Verb | undefined>(LimitService.methods.map((method) =
 const configureQueues = accessOf(QueueService.method.setConcurrency, restExtensions);
 
 /**
- * Returns the `cannotConfigureQueues` command flag if the command belongs to `LimitService` and the caller may not
- * configure queues, and otherwise 0. The engine decides whether that permission is needed when it applies the command,
- * because queue patterns can be added to a named limit while the command is still in flight.
+ * Returns the `cannotConfigureQueues` flag if this is a `LimitService` command and the caller lacks permission to
+ * configure queues. Otherwise, returns 0. We pass a flag to the engine instead of rejecting the call here, because the
+ * permission is only needed for limits that apply to queue patterns. A limit can gain such patterns while this command
+ * is in flight.
  */
 function permissionFlags(call: Call, verb: Verb): number {
   const isDenied = limitVerbs.has(verb) && principalOf(call)?.identity.may(configureQueues) === false;

@@ -10,7 +10,10 @@ export function principalName(call: Call): string {
   return principalOf(call)?.name ?? "";
 }
 
-/** Returns the caller's namespace as it is recorded in Raft commands. It is empty for `default`. */
+/**
+ * Returns the caller's namespace as it is recorded in Raft commands, where an empty string stands for the `default`
+ * namespace.
+ */
 export function namespaceName(call: Call): string {
   return callerOf(call).namespace;
 }
@@ -28,19 +31,25 @@ export function namespaceOfJobs(call: Call): string | undefined {
   return (callerOf(call).flags & commandFlags.allNamespaces) === 0 ? namespaceName(call) : undefined;
 }
 
-/** Returns the name that identifies the caller when Raft log capacity is shared fairly among clients. */
+/**
+ * Returns a key that identifies the calling client. When many commands are waiting to be written to the Raft log, the
+ * server uses this key to give each client a fair share.
+ */
 export function clientOfCall(call: Call): string {
   return principalOf(call)?.client ?? call.peer;
 }
 
-/** The fields of a command that say for whom it runs. */
+/** The fields of a Raft command that identify its caller and say which namespaces and queues that caller may access. */
 export type Caller = Pick<Command, "flags" | "namespace" | "principal" | "queueScope">;
 
 export function callerOf(call: Call): Caller {
   return callerFrom(principalOf(call));
 }
 
-/** Returns the caller fields for a principal. Without a principal, the command runs for the server itself. */
+/**
+ * Returns the fields that identify the caller `who` in a Raft command. If `who` is undefined, the command runs as the
+ * server itself, with access to all namespaces.
+ */
 export function callerFrom(who: Principal | undefined): Caller {
   return {
     flags: flagsOf(who),

@@ -24,7 +24,7 @@ export interface RpcDeps {
   nowMs(): number;
   readonly replica: Replica;
   readonly archive: ArchiveStore;
-  /** Knows which node leads this shard. It is undefined on a node that cannot have peers. */
+  /** Tracks which node is the leader of this shard. It is undefined on a standalone server. */
   readonly cluster?: Cluster;
   /** Authenticates callers and checks their permissions. */
   readonly guard: Guard;

@@ -1,5 +1,6 @@
-// Implements the methods that need no code in the server. An rpc with the `command` option is validated, written to the
-// log and applied by the engine. An rpc that an engine feature lists in its `rpcQueries` is read from the engine.
+// Provides generic handlers for the RPC methods that need no hand-written code. A method that has the `command` option
+// in its `.proto` definition is validated, written to the Raft log and applied by the engine. A read-only method that
+// the engine lists in `rpcQueries` is answered directly from the engine's state.
 import type { DescMethod, DescMethodUnary, Message } from "@bufbuild/protobuf";
 import type { HandlerContext } from "@connectrpc/connect";
 import { isQuery } from "@corvo/engine";

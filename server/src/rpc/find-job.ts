@@ -1,4 +1,4 @@
-// Finds a job by its ID. Live jobs are in the engine's memory, and finished jobs are in the archive on disk.
+// Finds a job by its ID. Unfinished jobs are in the engine's memory, and finished jobs are in the archive on disk.
 import type { JobRecord, ParsedId, Reads, ValueRange } from "@corvo/engine";
 import { isJobKey, isRefusal, jobNotFoundText, parseJobId } from "@corvo/protocol";
 import { JobDamaged } from "@corvo/replica";
@@ -8,7 +8,7 @@ import { toRpcError } from "../util/messages.js";
 import { type Caller, callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 
-/** Returns one of the caller's jobs, or undefined if it has no job with this ID. */
+/** Returns the job whose ID is `text`, or undefined if the job does not exist or the caller may not see it. */
 export function findJob(deps: RpcDeps, call: Call, text: string): Promise<JobRecord | undefined> {
   return findJobOf(deps, () => callerOf(call), text);
 }
@@ -25,15 +25,19 @@ export async function resolveJobId(deps: RpcDeps, call: Call, idOrKey: string): 
 }
 
 /**
- * Returns the error for a follow-up request that names its job by key instead of by ID. The key may belong to a
- * different job than it did in the first request. `what` describes the request, and begins the error message.
+ * Returns the error for a request that identifies a job by its key, such as its unique key, where only the job ID is
+ * allowed. This applies to follow-up requests, such as one for the next page, because the key may belong to a different
+ * job by then. `what` describes the request, and begins the error message.
  */
 export function needsJobId(what: string): RpcError {
   const message = `${what} needs the job's ID, because a key can pass to another job between two requests. Get the job by its key first.`;
   return rejected("INVALID_VALUE", message, { field: "job_id" });
 }
 
-/** Works like `findJob`, for a caller that is going to use the job's payload, checkpoint, result or backtraces. */
+/**
+ * Finds a job like `findJob` does, and also preloads its large values from disk. Use this function if you are going to
+ * read the job's payload, checkpoint, result or backtraces.
+ */
 export function findWholeJob(deps: RpcDeps, call: Call, text: string): Promise<JobRecord | undefined> {
   return withWarmValues(
     deps,
@@ -60,14 +64,17 @@ export async function withWarmValues<T>(
   return replica.engine.appliedIndex === index ? result : query();
 }
 
-/** Works like `findJob`, but takes a function that returns the caller instead of a call. */
+/**
+ * Finds a job like `findJob` does, for code that has no `Call` object. The `caller` function returns the identity whose
+ * access rights apply.
+ */
 export function findJobOf(deps: RpcDeps, caller: () => Caller, text: string): Promise<JobRecord | undefined> {
   return queryJob(deps, caller, text, wholeRecord);
 }
 
 /**
- * Describes how to read a value from a live job and from an archived job. `live` returns undefined if the job is not in
- * memory.
+ * Describes how to read some data of a job. `live` reads an unfinished job from memory, and returns undefined if the
+ * job is not there. `archived` reads a finished job's record from the archive.
  */
 interface JobQuery<T> {
   live(engine: Reads, id: ParsedId): T | undefined;
@@ -79,7 +86,10 @@ const wholeRecord: JobQuery<JobRecord> = {
   archived: (_engine, _bytes, record) => record,
 };
 
-/** Runs a query on one of the caller's jobs. It tries again if the job changes while the archive is being read. */
+/**
+ * Finds the job whose ID is `text`, in memory or in the archive, and runs `query` on it. Returns undefined if the
+ * caller has no such job. The lookup is repeated if the job may have changed while the archive was being read.
+ */
 export async function queryJob<T>(
   deps: RpcDeps,
   caller: () => Caller,

@@ -6,7 +6,10 @@ import { logIndexHeader, type RpcError, rejected } from "@corvo/transport";
 import { principalOf } from "../auth/principal.js";
 import type { RpcDeps } from "./deps.js";
 
-/** The calls that wait for a log index. They are grouped by index, so applying an entry wakes only its own waiters. */
+/**
+ * Holds the read requests that are waiting for this node to apply a certain Raft log index. The requests are grouped by
+ * index, so that applying an entry wakes only the requests that were waiting for that entry.
+ */
 export class IndexWaits {
   private readonly waiting = new Map<number, Set<() => void>>();
   /** The highest Raft log index whose waiting callers have already been woken. */
@@ -36,7 +39,10 @@ export class IndexWaits {
     });
   }
 
-  /** Wakes the calls whose index has been reached. Call this after each applied entry. */
+  /**
+   * Wakes the requests that were waiting for a Raft log index that has now been applied. Call this after each applied
+   * entry.
+   */
   applied(): void {
     while (this.waiting.size > 0 && this.seen < this.engine.appliedIndex)
       for (const done of this.waiting.get(++this.seen) ?? []) done();
@@ -56,7 +62,10 @@ export function setLogIndex(call: Call, index: number): void {
  */
 const behindMax = 100_000;
 
-/** Waits until this node has applied an index, and throws if that takes too long. Anonymous callers never wait. */
+/**
+ * Waits until this node has applied the Raft log up to `index`, and throws a `BEHIND` error if that takes too long. An
+ * unauthenticated caller gets the error immediately instead of waiting.
+ */
 export async function applied(deps: RpcDeps, call: Call, index: number): Promise<void> {
   const { engine } = deps.replica;
   if (engine.appliedIndex >= index) return;

@@ -1,14 +1,20 @@
-// Processes long requests in steps, so that one large request cannot block the event loop for all other clients.
+// Processes large requests in small steps, so that one request cannot block the event loop for all other clients.
 
 import type { DescMessage } from "@bufbuild/protobuf";
 import { type CheckedJson, checkJsonTexts, convertedRefusal, hasRawRelations, relationsInSteps } from "@corvo/protocol";
 import { type Call, inTurns, RpcError } from "@corvo/transport";
 import { toRpcError } from "../util/messages.js";
 
-/** A request up to this size is processed in one step, which takes less than a millisecond. */
+/**
+ * A request of up to this many bytes is processed without yielding to the event loop, which takes less than a
+ * millisecond.
+ */
 export const shortRequestBytesMax = 64 * 1024;
 
-/** Reads a long request in steps, so that other work can run between them. Rejects if the caller disconnects. */
+/**
+ * Runs the `steps` that process a large request, and lets other work run between the steps. Rejects if the caller
+ * disconnects.
+ */
 export async function whileWanted<T extends object>(call: Call, steps: Iterator<void, T>): Promise<T> {
   const result = await inTurns(steps, call.principal, () => !call.aborted);
   if (result === undefined) throw new RpcError("canceled", "", "The client cancelled the request before it finished.");
@@ -16,10 +22,10 @@ export async function whileWanted<T extends object>(call: Call, steps: Iterator<
 }
 
 /**
- * Checks the JSON fields of a request ahead of validation, so that validation can skip them. JSON in a REST request was
- * already checked when the request was parsed. JSON in a large request is checked here in small steps, and the caller
- * must then validate the `request` in the result. For any other request, this returns undefined. Rejects if the client
- * disconnects.
+ * Checks the syntax of a request's JSON fields in advance, so that the main validation can skip them. A large request
+ * is checked in small steps to avoid blocking the event loop, and the caller must then use the `request` from the
+ * result. A REST request was already checked when it was parsed. For a small RPC request, this returns undefined and
+ * leaves the check to the main validation. Rejects if the client disconnects.
  */
 export function checkedJson(call: Call, request: Uint8Array): CheckedJson | undefined | Promise<CheckedJson> {
   const { input } = call.method;

@@ -9,19 +9,31 @@ const waitingFetchesMax = 60_000;
 /** The maximum number of running and waiting searches. A single client can use half of them. */
 const searchesMax = 256;
 /**
- * The maximum number of concurrent synchronous bulk operations. Each holds up to a megabyte of finished jobs in memory,
- * plus copies of them.
+ * The maximum number of bulk operations that can run at once while their callers wait. Each operation holds up to a
+ * megabyte of finished jobs in memory, plus copies of those jobs.
  */
 const bulkActionsMax = 128;
-/** The maximum number of reads that wait for the engine or the search index to reach a log index. */
+/**
+ * The maximum number of read requests that can be waiting for this node, or its search index, to catch up to a
+ * requested Raft log index.
+ */
 const waitingReadsMax = 6000;
-/** The maximum number of concurrent exports. Each export keeps track in memory of all the jobs that it has seen. */
+/**
+ * The maximum number of concurrent exports. The number is small because each export keeps a list in memory of all the
+ * jobs that it has seen.
+ */
 const exportsMax = 8;
-/** The maximum number of concurrent imports. Each import takes up part of every event loop iteration. */
+/**
+ * The maximum number of concurrent imports. The number is small because each running import takes some CPU time in
+ * every iteration of the event loop.
+ */
 const importsMax = 8;
 
 export interface OpenLimits {
-  /** This is undefined if `--stream-max-open` is 0, which means that there is no limit. */
+  /**
+   * Limits the number of open `StreamLifecycle` streams. It is undefined if `--stream-max-open` is 0, which means that
+   * there is no limit.
+   */
   readonly lifecycleStreams: OpenLimit | undefined;
   readonly eventStreams: OpenLimit;
   readonly waitingFetches: OpenLimit;
@@ -33,8 +45,9 @@ export interface OpenLimits {
 }
 
 /**
- * Returns the name that identifies a caller's tenant in limits. `names` comes from `limitNames`, which lists the
- * namespace first, or the network for a caller without a credential.
+ * Returns the key under which a caller counts towards per-tenant limits. `names` is the result of `limitNames`, and its
+ * first element identifies the caller's namespace, or the network of an unauthenticated caller. Unauthenticated callers
+ * behind a trusted proxy have no names, and all share one key.
  */
 export function tenantOf(names: readonly string[]): string {
   return names[0] ?? "behind a proxy";

@@ -1,4 +1,5 @@
-// Writes documents, which are small named texts that the engine stores for the server, such as subscriptions.
+// Writes documents. A document is a small named text value that the server keeps in its replicated state, for example
+// the settings of a subscription.
 
 import { toBinary } from "@bufbuild/protobuf";
 import { PutDocumentCommandSchema } from "@corvo/gen/corvo/internal/v1/document_pb.js";
@@ -12,19 +13,25 @@ import type { RpcDeps } from "./deps.js";
 
 export interface DocumentToPut {
   name: string;
-  /** The content. An empty text deletes the document. */
+  /** The document's content. Pass an empty string to delete the document. */
   text: string;
   /** When the document expires, in Unix milliseconds. With 0, it never expires. */
   expiresMs?: number;
   /** If this is set, the write succeeds only if the document has this revision. 0 means that it must not exist yet. */
   replaces?: number;
-  /** The namespace, where an empty string means `default`. If it is omitted, the caller's namespace is used. */
+  /**
+   * The namespace in which to store the document. An empty string means the `default` namespace. If this field is
+   * omitted, the caller's namespace is used.
+   */
   namespace?: string;
-  /** If this is true, the write is only checked. */
+  /** If this is true, the write is validated but not executed. */
   validateOnly?: boolean;
 }
 
-/** Stores a document in the caller's tenant. Resolves when it is on disk. */
+/**
+ * Stores a document, by default in the caller's namespace. Resolves when the write has been committed to the Raft log
+ * and applied.
+ */
 export async function putDocument(deps: RpcDeps, call: Call, document: DocumentToPut): Promise<void> {
   const { name, text, expiresMs = 0, replaces } = document;
   const put = toMessage(PutDocumentCommandSchema, {

@@ -39,8 +39,8 @@ export class ReadTurns {
   readonly #waiting = new FairQueue<() => void>();
   #running = false;
   /**
-   * For each tenant with a read in progress in `long`, the queue of that tenant's further long reads, which wait for
-   * the running read to finish.
+   * Each tenant (usually a namespace) may run only one long read at a time. This map has an entry for each tenant that
+   * is running a long read, and the value is the queue of that tenant's waiting long reads.
    */
   readonly #longReads = new Map<string, FairQueue<() => void>>();
 
@@ -50,7 +50,10 @@ export class ReadTurns {
     private readonly budgetMs = turnMs,
   ) {}
 
-  /** Resolves when it is the caller's turn. The read must then start immediately. */
+  /**
+   * Resolves when the scheduler allows the caller's read to run. Start the read immediately, without awaiting anything
+   * else first.
+   */
   next({ principal, peer }: Pick<Call, "principal" | "peer">): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting.add(tenantOf(this.namesOf(principal, peer)), resolve);
@@ -68,8 +71,8 @@ export class ReadTurns {
   }
 
   /**
-   * Runs a read that builds its response over several turns. Each client runs one such read at a time, because running
-   * them concurrently would not be faster and would hold several large responses in memory.
+   * Runs a slow read that pauses regularly to let other reads run. Each tenant runs only one such read at a time,
+   * because running several concurrently would not be faster and would hold several large responses in memory.
    */
   async long<T>(call: Waiter, run: (read: LongRead) => Promise<T>): Promise<T> {
     const client = tenantOf(this.namesOf(call.principal, call.peer));

@@ -25,7 +25,10 @@ import { shortRequestBytesMax, whileWanted } from "./long-requests.js";
 
 type Implementation<Kind> = Extract<MethodImplSpec, { kind: Kind }>;
 
-/** The hand-written methods of a service. Plain commands and queries are left out, because `deriveMethod` serves them. */
+/**
+ * The hand-written handlers of a service. A method that maps directly to a Raft command or an engine query can be
+ * omitted, because `deriveMethod` creates its handler.
+ */
 export type Handlers<S extends DescService> = Partial<ServiceImpl<S>>;
 
 /** Returns the routes for those methods of a service that are in `handlers`. */

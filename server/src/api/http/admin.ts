@@ -41,7 +41,10 @@ export interface AdminHttp extends BackupDeps {
   authenticate: Authenticate | undefined;
   /** The memory budget for request bodies, which all requests share. */
   budget: Budget;
-  /** Reports whether a caller who may export jobs may also download the full backup. */
+  /**
+   * Reports whether the caller may download a full backup of the server. This requires more permissions than exporting
+   * jobs does.
+   */
   maySaveAll(who: Principal | undefined): boolean;
   /** Returns the event loop delays and the garbage collection pauses since the server started. */
   waited(): { loop: readonly Wait[]; gc: readonly Wait[] };
@@ -60,11 +63,13 @@ interface AdminRequest {
   clock: Clock;
   startMs: number;
   who?: Principal;
-  /** The access rule that the caller must satisfy to use the route. */
+  /** The permission that the caller needs in order to use this route. */
   access?: Access;
   /** This controller is aborted when the caller disconnects or loses access. */
   over: AbortController;
-  /** Cancels the watch that aborts this request when its caller loses access. */
+  /**
+   * Stops watching for the caller to lose access. Until this function is called, a loss of access aborts the request.
+   */
   unwatch?: () => void;
   /** Returns the error to send if the caller has lost access since the request started. */
   lostAccess(): RpcError | undefined;
@@ -77,9 +82,12 @@ interface AdminRequest {
 /** An administrative route: its HTTP method, the permission that it needs, and its handler. */
 interface AdminRoute {
   verb: "GET" | "POST";
-  /** Returns the name of the `AdminService` method whose access rule applies to the request. */
+  /**
+   * Returns the name of the `AdminService` RPC method that is equivalent to this HTTP request. The caller needs the
+   * same permission as for that method.
+   */
   method(query: URLSearchParams): string;
-  /** The REST error code for errors that have no code of their own. */
+  /** The error code to send in the response if the route throws an error that does not specify a REST error code. */
   code: string;
   serve(context: AdminHttp, call: AdminRequest, caller: Call): Promise<void>;
 }
@@ -121,8 +129,9 @@ const chromeProfile = profile((call, seconds, gone) => {
 });
 
 /**
- * Creates a pprof route for data that is available immediately, without a recording period. The route responds with
- * text if the request has `?debug=1` or `?debug=2`, and otherwise with a binary profile if there is one.
+ * Creates a route for Go's `pprof` tool that responds immediately, without first recording for some seconds. The
+ * response is a binary profile. It is plain text instead if the request has `?debug=1` or `?debug=2`, or if the data
+ * has no binary form.
  */
 const pprofPage = (name: string, make: (context: AdminHttp) => PprofPage): AdminRoute => ({
   verb: "GET",
@@ -224,8 +233,8 @@ async function serve(context: AdminHttp, route: AdminRoute, call: AdminRequest):
   const who = await authorize(context, call, route.verb, route.method(call.query));
   call.who = principalOf(who);
   watch(context, call, who.method);
-  // Capture the caller's role before the request runs. The role is stored in the audit record, where it decides who may
-  // read that record.
+  // Take a snapshot of the caller's role before the request runs, because the role could change in the meantime. The
+  // audit record stores this role, which determines who may read the record.
   const recorded = withFrozenAccess(who);
   const audit = (status: number): void => {
     // A full restore is not audited here, because the restore has closed the Raft log that would store the audit
@@ -246,7 +255,10 @@ async function serve(context: AdminHttp, route: AdminRoute, call: AdminRequest):
   audit(200);
 }
 
-/** Ends the request as soon as its caller loses access to `method`, even while the request waits for the client. */
+/**
+ * Aborts the request as soon as the caller loses permission to call `method`. This also works while the server is
+ * waiting for the client to send or read data.
+ */
 function watch({ guard }: AdminHttp, call: AdminRequest, method: DescMethod): void {
   call.access = accessOf(method, restExtensions);
   call.unwatch?.();
@@ -352,8 +364,9 @@ async function restore(context: AdminHttp, call: AdminRequest, caller: Call): Pr
 }
 
 /**
- * Streams a download. The first piece is produced before the headers are sent, so that an early error gets an HTTP
- * status. A later error breaks the connection, which leaves the file without its end record.
+ * Streams a download. The first chunk is produced before the headers are sent, so that an early error can still be
+ * reported with an HTTP error status. A later error closes the connection, and the client is left with a truncated
+ * file.
  */
 async function stream(
   call: AdminRequest,

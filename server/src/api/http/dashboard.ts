@@ -1,4 +1,4 @@
-// Serves the built files of the dashboard below /ui.
+// Serves the dashboard's static files at URLs that start with `/ui`.
 import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { sharedRun } from "../../util/shared-run.js";
@@ -31,12 +31,15 @@ export function isPage(path: string): boolean {
   return path === "/ui" || path.startsWith("/ui/");
 }
 
-/** Serves the dashboard's static files, compressed if the browser allows it, and one HTML page for all other paths. */
+/**
+ * Serves the dashboard. Static assets are sent compressed if the browser supports that. Every other path under `/ui/`
+ * gets the same HTML page.
+ */
 export class Dashboard {
   readonly #files = new Map<string, Promise<Buffer>>();
   /**
-   * Reads `index.html`. Neither this page nor the list of asset names is cached, because rebuilding the dashboard
-   * replaces them.
+   * Reads `index.html` from disk. The file is not cached, and neither is the list of asset names, because a rebuild of
+   * the dashboard can change both while the server is running.
    */
   readonly #index = sharedRun(() => readFile(new URL("index.html", this.folder), "utf8"));
   readonly #assetNames = sharedRun(() => readdir(new URL("assets/", this.folder)));
@@ -48,7 +51,10 @@ export class Dashboard {
 
   private constructor(private readonly folder: URL) {}
 
-  /** Returns the file for a path below `/ui`. `accepted` is the value of the `Accept-Encoding` header. */
+  /**
+   * Returns the HTTP response for a path under `/ui`. `accepted` is the value of the request's `Accept-Encoding`
+   * header.
+   */
   async get(path: string, accepted: string): Promise<PageResponse> {
     // The redirect is relative, because a proxy may have removed a prefix from the path.
     if (path === "/ui") return { status: 301, type: "text/plain", headers: { location: "ui/" }, body: nothing };

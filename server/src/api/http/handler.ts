@@ -41,14 +41,12 @@ import { type Dashboard, isPage } from "./dashboard.js";
 export interface HttpContext {
   clock: Clock;
   replica: Replica;
-  /**
-   * Tracks which nodes belong to the Raft group of shard 0. It is undefined on a node that cannot be part of a cluster.
-   */
+  /** Tracks which nodes belong to the cluster, as recorded by shard 0. It is undefined on a standalone server. */
   membership?: Membership;
   options: ServerOptions;
   metrics: Metrics;
   codeqMetrics: { text(): Promise<string> };
-  /** For each shard, the objects that the HTTP event streams need in order to read that shard's events. */
+  /** Holds one entry per shard, with the objects that the HTTP event streams use to read that shard's events. */
   eventSources: readonly { events: EventHub; replica: Replica; clock: Clock }[];
   outputStreams: OutputStreams;
   namespaces: NamespaceShards;
@@ -56,9 +54,9 @@ export interface HttpContext {
   readTurns: ReadTurns;
   /** Handles a REST request. Returns false if the path is not a REST route. */
   rest: (req: IncomingMessage, res: ServerResponse) => boolean;
-  /** The content of /openapi.json and /docs. It is undefined if they are turned off. */
+  /** The response bodies for `/openapi.json` and `/docs`. It is undefined if the API documentation is turned off. */
   docs: { openapi: Uint8Array; page: Uint8Array } | undefined;
-  /** The pages below /ui. It is undefined if the dashboard was not built. */
+  /** Serves the dashboard under `/ui`. It is undefined if the server was built without the dashboard. */
   dashboard: Dashboard | undefined;
   /** Authenticates and authorizes requests for paths under `/api/` and `/debug/`, and for `/metrics`. */
   guard: Guard;
@@ -74,7 +72,10 @@ export function httpHandler(context: HttpContext): NodeHandler {
   const streams = streamRoutes(context);
   const { producer, worker } = context.options.codeq;
   const servesCodeq = producer !== undefined || worker !== undefined;
-  /** Checks the caller's access to the named route. For an unknown path, any valid credential is enough. */
+  /**
+   * Authenticates the caller and checks its permission for the route called `name`. If the path matches no route,
+   * `name` is undefined and any valid credential is accepted.
+   */
   const admit = (req: IncomingMessage, name: string | undefined): Admitted | Promise<Admitted> => {
     const peer = peerOf(req);
     return name === undefined
@@ -93,7 +94,7 @@ export function httpHandler(context: HttpContext): NodeHandler {
     const stream = Object.hasOwn(streams, name) ? streams[name] : undefined;
     const isOutput = outputJobId(path) !== undefined;
     const isKnown = route !== undefined || stream !== undefined || isOutput;
-    // The REST handler counts its requests in the metrics itself.
+    // We return before recording the request in the metrics, because the REST handler records its own requests.
     if (!isKnown && context.rest(req, res)) return;
     const method = req.method ?? "";
     res.once("close", () =>
@@ -164,9 +165,9 @@ function routeName(path: string): string {
 }
 
 /**
- * Waits for the caller's turn in the read scheduler (`ReadTurns`), and then serves the route. These requests take turns
- * because rendering the metrics of many queues is slow. The route does not run if the caller disconnects or loses
- * access during the wait.
+ * Waits until the read scheduler (`ReadTurns`) lets this caller's request run, and then serves the route. These
+ * requests are scheduled because rendering the metrics of many queues is slow. The route does not run if the caller
+ * disconnects or loses access during the wait.
  */
 async function respondInTurn(
   { readTurns, guard }: HttpContext,
@@ -191,8 +192,8 @@ function textRoutes(context: HttpContext): Record<string, TextRoute> {
   const runtime = runtimeFacts();
   const routes: Record<string, TextRoute> = {
     "/healthz": async (send) => sendJson(send, 200, await health(context)),
-    // The liveness check succeeds whenever the event loop runs. If it depended on anything else, a supervisor would
-    // restart a node that is only waiting.
+    // The liveness check succeeds as long as the process can respond at all. If the check also required a leader, for
+    // example, a supervisor such as Kubernetes would restart healthy nodes that are only waiting for an election.
     "/livez": (send) => sendJson(send, 200, { status: "ok" }),
     "/readyz": (send) => {
       const error = context.whyNotReady();
@@ -238,7 +239,10 @@ function streamRoutes({ eventSources, namespaces }: HttpContext): Record<string,
   };
 }
 
-/** Reports whether a path needs authentication. Below /api, even an unknown path needs it. */
+/**
+ * Reports whether a request for this path must be authenticated. Every path under `/api/` must be, even if it matches
+ * no route.
+ */
 function isGuarded(path: string): boolean {
   return path.startsWith("/api/") || path.startsWith("/debug/") || path === "/metrics";
 }
@@ -355,7 +359,7 @@ export interface Documents {
   page: Uint8Array;
 }
 
-/** Reads the generated OpenAPI document once. */
+/** Reads the generated OpenAPI document from disk, and returns it together with the HTML page for `/docs`. */
 export function documents(): Documents {
   const openapi = readFileSync(new URL("../../../../gen/openapi/openapi.json", import.meta.url));
   return { openapi, page: Buffer.from(docsPage) };

@@ -12,9 +12,9 @@ import { decisions, watchChanges } from "../../rpc/changes.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
- * Records the changes that administrators make. Rejected requests and dry runs change nothing and get no record, so bad
- * input causes no log entries. A failed call is still recorded if it had already changed something, or if an internal
- * error may hide a change.
+ * Writes an audit record for each change that an administrator makes. Rejected requests and dry runs change nothing, so
+ * they are not recorded. A failed call is still recorded if it changed something before it failed, or if it ended with
+ * an internal error and may therefore have changed something.
  */
 export const audit =
   (guard: Pick<Guard, "audit" | "directory" | "noteDenied">): Interceptor =>
@@ -24,9 +24,9 @@ export const audit =
     if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
     const startedMs = guard.audit.clock.monotonicMs();
     const caller = principalOf(call)!;
-    // A caller may put a secret API key where the key's hash is expected, even in the URL. Unless the value is the hash
-    // of a key that the caller may see, the audit record omits it. The record then neither leaks a secret nor reveals
-    // whether the secret is valid.
+    // A caller may mistakenly send an API key's secret in the `keyHash` field, which can also be part of the URL. The
+    // audit record therefore includes the value only if it is the hash of a key that the caller may see. This way, the
+    // record neither leaks a secret nor reveals whether a secret is valid.
     const { keyHash = "" } = request.message as { keyHash?: string };
     const named = guard.directory.identityOf(keyHash);
     const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));
@@ -97,8 +97,8 @@ const withoutUrl = ({ method, rest }: Call): Pick<Call, "method" | "rest"> => ({
 });
 
 /**
- * Matches the names of request fields that identify an object, such as `id` or `queue`. Only such a field can become
- * the subject of an audit record, because other fields may hold secrets.
+ * Matches the names of request fields that identify an object, such as `id` or `queue`. The audit record copies only
+ * such a field to say which object was changed, because other fields may hold secrets.
  */
 const identifying = /^(id|name|queue|pattern|key_hash|.+_id)$/;
 

@@ -11,8 +11,9 @@ import { readsEngine, reportsIndex } from "./log-index.js";
 
 const writeLimits = new FieldLimits();
 /**
- * Read requests have a lower limit on list length than writes. A read stays in memory while it waits to be scheduled,
- * and a decoded list of short strings uses several times more memory than the server has budgeted for the request.
+ * Read requests may contain at most 10,000 items per list, which is fewer than writes may. A read request stays in
+ * memory while it waits to run, and a decoded list of short strings takes several times more memory than the server has
+ * reserved for the request.
  */
 const readLimits = new FieldLimits(10_000);
 
@@ -29,7 +30,10 @@ export const fieldLimits =
     throw new RpcError(code, reason, message, { ...more, restCode: restCodeOf(request.method) });
   };
 
-/** Returns the code that the REST API reports for every error of a method, if the method has such a code. */
+/**
+ * Some REST routes report the same error code for every failure. Returns that code for `method`, or undefined if the
+ * method has no such fixed code.
+ */
 function restCodeOf(method: DescMethod): string | undefined {
   return restBindings(method, restExtensions).find(({ rules }) => rules.errorCodeAlways)?.rules.errorCode;
 }

@@ -1,5 +1,5 @@
-// The interceptor that lets clients read their own writes. Responses report a log index, and a read that asks for an
-// index waits until this node has applied it.
+// The interceptor that lets clients read their own writes. Each response includes a Raft log index. A client can pass
+// that index in a later read, which then waits until this node has applied the log up to that index.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { MethodOptions_IdempotencyLevel } from "@bufbuild/protobuf/wkt";
 import type { Interceptor } from "@connectrpc/connect";
@@ -44,8 +44,8 @@ export function reportsIndex(method: DescMethod): boolean {
 }
 
 /**
- * The `logIndex` interceptor skips these methods. Most of them query the search index, and report for themselves which
- * Raft log index their result includes. The others read no replicated state.
+ * The `logIndex` interceptor skips these methods. Most of them query the search index, which can lag behind the Raft
+ * log, so their handlers set the log index header themselves. The remaining methods read no replicated state.
  */
 const methodsThatSetIndex = new Set([
   ...["SearchJobs", "SearchFulltext", "CountJobs", "CompareErrorGroup", "PreviewBulk", "GetChildren"],

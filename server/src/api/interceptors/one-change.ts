@@ -7,8 +7,8 @@ import type { RpcDeps } from "../../rpc/deps.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
- * Queues a request that changes access rights in `AccessChanges`, which runs such requests one at a time. The caller is
- * authorized again after the wait, because an earlier request may have revoked the caller's access.
+ * Runs requests that change access rights one at a time. The caller's permission is checked again when its request is
+ * about to run, because an earlier request in the queue may have revoked that permission.
  */
 export const oneChange =
   ({ guard }: RpcDeps): Interceptor =>

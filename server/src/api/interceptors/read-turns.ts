@@ -20,7 +20,8 @@ export const readTurns =
     // The caller may have lost access while the read waited for its turn.
     guard.checkAgain(call);
     const response = await next(request);
-    // The read itself may have waited too, and may have found data that was added after the caller lost access.
+    // Check the caller's access once more before responding. The handler may have waited, for example for disk I/O, and
+    // its result could include data that was written after the caller lost access.
     guard.checkAgain(call);
     return response;
   };

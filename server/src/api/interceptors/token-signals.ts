@@ -12,8 +12,9 @@ import { forbidden } from "../../auth/refusals.js";
 import { callIn } from "../../util/call-context.js";
 
 /**
- * The maximum size, in bytes, of a signal value sent with a job token. A job can hold only a limited amount of unread
- * signals, and this limit keeps a browser from using up the space that the application's own signals need.
+ * The maximum size, in bytes, of a signal value sent with a job token (a browser's credential for a single job). Each
+ * job has limited space for unread signals. This limit keeps a browser from filling that space and blocking the signals
+ * that the application sends.
  */
 const valueBytesMax = 4096;
 

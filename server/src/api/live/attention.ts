@@ -22,7 +22,7 @@ type Item = MessageInitShape<typeof AttentionSchema>;
 
 const itemsMax = 20;
 const hourMs = 3_600_000;
-/** A held job causes an alert once it has waited this many milliseconds for approval. */
+/** The dashboard shows an alert when a job has been on hold, waiting for approval, for this many milliseconds. */
 const heldMsMax = 86_400_000;
 const heldSearched = 500;
 /** A queue is reported as growing only if it has gained at least this many pending jobs in ten minutes. */
@@ -32,7 +32,10 @@ const growthMin = 100;
  * minutes.
  */
 const growthMinutes = 11;
-/** How many of the most recent error groups are searched for jobs that have died. */
+/**
+ * To find the queues in which jobs have recently died, we examine this many of the most recent error groups (sets of
+ * similar errors).
+ */
 const groupsSearched = 100;
 
 /**

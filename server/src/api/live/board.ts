@@ -23,7 +23,10 @@ type Rows<Row> = Iterable<readonly [key: string, row: Row]>;
  * the list of queues.
  */
 export interface Topic<Row extends object> {
-  /** A caller receives this topic's rows only if the caller has permission to call this RPC method. */
+  /**
+   * The RPC method whose permission also protects this topic. A dashboard receives the topic's rows only if its user
+   * may call that method.
+   */
   readonly method: Parameters<typeof accessOf>[0];
   /**
    * The minimum time between two refreshes of the cached rows, in milliseconds. If it is undefined, the rows can be
@@ -35,9 +38,9 @@ export interface Topic<Row extends object> {
    * regularly to let other requests run.
    */
   rows(call: Call, read: LongRead): Rows<Row> | Promise<Rows<Row>>;
-  /** Returns the message that announces a new or changed row. */
+  /** Builds the update that tells a subscriber about a new or changed row. */
   changed(row: Row, call: Call): Part;
-  /** Returns the message that announces the removal of rows. */
+  /** Builds the update that tells a subscriber that the rows with these keys were removed. */
   gone(keys: string[]): Part;
 }
 
@@ -48,20 +51,20 @@ interface CachedRow {
   /** The value of `Board.version` when this row last changed. */
   version: number;
   /**
-   * The number of the last refresh in which this row still existed. After each refresh, rows with an older number are
-   * removed from the cache.
+   * Cache refreshes are numbered. This is the number of the last refresh that found this row. A row that the latest
+   * refresh did not find is removed from the cache.
    */
   round: number;
 }
 
 /**
- * The cached rows of a topic that does not set `everyMs` expire after this many milliseconds, even if the Raft log has
- * no new entry.
+ * Cached rows are read again after this many milliseconds, even if nothing was written to the Raft log. A topic can
+ * override this interval with `everyMs`.
  */
 const quietMs = 1_000;
 /**
- * The cache remembers the keys of at most this many removed rows. Above this limit it forgets them, and subscribers
- * that have missed a removal receive all rows again.
+ * The cache remembers the keys of removed rows so that it can tell subscribers about the removals. When it holds more
+ * than this many keys, it forgets them all, and any subscriber that has missed a removal is sent all rows again.
  */
 const goneMax = 10_000;
 
@@ -76,7 +79,10 @@ export class Board {
   private readonly rows = new Map<string, CachedRow>();
   /** Maps the key of each removed row to the version in which it was removed. */
   private gone = new Map<string, number>();
-  /** The cache has forgotten which rows were removed in this version and in earlier versions. */
+  /**
+   * The cache no longer knows which rows were removed up to and including this version. A subscriber at an older
+   * version must be sent all rows again.
+   */
   private forgotten = 0;
   private round = 0;
   private refreshedMs = Number.NEGATIVE_INFINITY;
@@ -106,7 +112,8 @@ export class Board {
     const nowMs = this.turns.clock.monotonicMs();
     const sinceMs = nowMs - this.refreshedMs;
     const { everyMs } = this.topic;
-    // Throughput rates and waiting workers change without a Raft log entry, so the rows also expire after some time.
+    // Skip the refresh if the cached rows are still fresh. The rows expire after some time even if the Raft log is
+    // unchanged, because throughput rates and waiting workers are not recorded in the log.
     if (sinceMs < (everyMs ?? quietMs) && (everyMs !== undefined || index <= this.refreshedIndex)) return 0;
     this.refreshedMs = nowMs;
     this.refreshedIndex = index;
@@ -171,7 +178,10 @@ export class Board {
     return version >= this.forgotten;
   }
 
-  /** Returns the encoded changes since a version. Version 0 returns all rows. */
+  /**
+   * Returns the encoded updates for all rows that were added, changed or removed after `version`. If `version` is 0, it
+   * returns all current rows.
+   */
   since(version: number): readonly Uint8Array[] {
     if (version === this.version) return [];
     const { last } = this;

@@ -1,4 +1,4 @@
-// Follows the event log for one subscriber of the dashboard's live updates.
+// Reads new job and queue events from the event log, and passes them to one open dashboard.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { type EventLog, eventTypes } from "@corvo/engine";
@@ -13,7 +13,7 @@ import type { Part } from "./board.js";
  * a second.
  */
 const shownMax = 500;
-/** The maximum number of events that are checked against the filter for one response. */
+/** While building one response, we check at most this many events against the subscriber's filter. */
 const checkedMax = 2_000;
 /** If a subscriber falls more than this many events behind, it skips ahead to the newest `checkedMax` events. */
 const waitingMax = 10_000;

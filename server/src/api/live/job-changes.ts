@@ -2,7 +2,7 @@
 
 import { type EventLog, EventType } from "@corvo/engine";
 
-/** The types of events that affect many jobs without naming them. */
+/** The types of events that affect many jobs at once, and therefore carry no job ID. */
 const affectsManyJobs: ReadonlySet<number> = new Set([
   EventType.queueCleared,
   EventType.queueDeleted,
@@ -13,18 +13,24 @@ const affectsManyJobs: ReadonlySet<number> = new Set([
 export interface WatchedJob {
   /** The number of subscribers that watch the job. */
   readers: number;
-  /** The sequence number of the last event that may have changed the job. */
+  /** The position in the event log (a sequence number) of the last event that may have changed this job. */
   changedSeq: number;
 }
 
-/** Tracks which watched jobs have changed. Each event is checked once for all subscribers. */
+/**
+ * Detects changes to the jobs that open dashboards are showing. It reads each event only once, however many dashboards
+ * are open.
+ */
 export class JobChanges {
   private readonly watched = new Map<number, WatchedJob>();
   private seenSeq = 0;
 
   constructor(private readonly events: EventLog) {}
 
-  /** Starts to watch the job with the sequence number `seq`. Each call needs a matching call of `release`. */
+  /**
+   * Starts tracking changes to the job whose internal sequence number is `seq`. Call `release` once for every call to
+   * this method.
+   */
   watch(seq: number): WatchedJob {
     if (this.watched.size === 0) this.seenSeq = this.events.lastSeq;
     let job = this.watched.get(seq);

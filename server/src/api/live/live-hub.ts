@@ -13,23 +13,27 @@ import { type Sources, Watcher } from "./watcher.js";
 
 type Request = ConstructorParameters<typeof Watcher>[3];
 
-/** Changes are sent up to four times per second. */
+/** The interval at which updates are sent to open dashboards, in milliseconds. */
 const roundIntervalMs = 250;
 /**
- * After sending a round of updates or refreshing a tenant's cached rows, the hub waits this many times as long as the
- * work took before it repeats that work. A tenant's refreshes therefore use at most 4% of the event loop, and a slow
- * refresh delays only that tenant's subscribers.
+ * Limits how much CPU time live updates use. After sending updates or refreshing cached rows, the server pauses for
+ * this many times the duration of that work, so the work takes at most 4% of the time. Each tenant's refreshes are
+ * paused separately, so a slow refresh delays only that tenant's dashboards.
  */
 const pauseFactor = 24;
-/** While the hub sends updates to its subscribers, it yields to the event loop after this many milliseconds of work. */
+/**
+ * While sending updates to open dashboards, the server yields to the event loop after this many milliseconds of work.
+ */
 const sliceMs = 2;
-/** A subscriber that leaves a response unread for this long is disconnected. */
+/** A subscriber is disconnected if it leaves a response unread for this many milliseconds. */
 const stuckMsMax = 60_000;
 
-/** After a poll, the cached rows are kept this long, so that the next poll can reuse them. */
+/**
+ * After a `Poll` request, the cached rows are kept for this many milliseconds, so that the next poll can reuse them.
+ */
 const pollCacheMs = 10_000;
 
-/** Receives the responses for one subscriber. */
+/** The connection through which live updates are sent to one subscribed dashboard. */
 interface LiveSink {
   /** Sends a response. If the subscriber is slow, it returns a promise that resolves when more can be sent. */
   send(response: Uint8Array): void | Promise<void>;
@@ -37,8 +41,8 @@ interface LiveSink {
 }
 
 /**
- * Holds the cached rows (`boards`) of one tenant. `call` has that tenant's permissions, and is used to read the rows
- * when the caches are refreshed.
+ * The cached data of one tenant, which is a group of callers who may see the same data. `boards` holds the cached rows
+ * of each topic. `call` carries the tenant's permissions, and is used to read the rows during a refresh.
  */
 type TenantView = Pick<Sources, "tenant" | "boards"> & { call: Call };
 
@@ -54,8 +58,8 @@ export class LiveHub {
   private isRunning = false;
   private notBeforeMs = 0;
   /**
-   * Maps each tenant whose last cache refresh was slow to the earliest time of its next refresh, in milliseconds on the
-   * monotonic clock.
+   * After a slow cache refresh, a tenant must wait before its cache is refreshed again. This map holds the time at
+   * which each tenant's wait ends, in milliseconds on the monotonic clock.
    */
   private readonly cooldowns = new Map<string, number>();
 
@@ -180,9 +184,9 @@ export class LiveHub {
   }
 
   /**
-   * Returns a tenant's cached rows without refreshing them, if the tenant is in a cooldown after a slow refresh.
-   * Returns undefined if the rows should be refreshed. A cooldown does not delay uncached data, such as events and
-   * watched jobs.
+   * After a slow cache refresh, a tenant has to wait for a cooldown period before the next refresh. During that period,
+   * this method returns the tenant's cached rows as they are. Otherwise, it returns undefined, which means that the
+   * rows should be refreshed.
    */
   private duringCooldown({ tenant, boards }: TenantView): Sources | undefined {
     if (!this.cooldowns.has(tenant)) return undefined;
@@ -192,8 +196,8 @@ export class LiveHub {
   }
 
   /**
-   * Refreshes a tenant's cached rows. If that was slow, it starts a cooldown, during which the tenant's existing
-   * subscribers cause no further refreshes.
+   * Refreshes a tenant's cached rows. A slow refresh starts a cooldown period. During that period, the tenant's
+   * dashboards are served from the cache, and only new subscriptions and polls trigger another refresh.
    */
   private async refresh({ tenant, boards, call }: TenantView): Promise<Sources> {
     const index = this.deps.replica.engine.appliedIndex;
@@ -206,8 +210,9 @@ export class LiveHub {
 }
 
 /**
- * Returns how many milliseconds to pause after work that took `tookMs`. Only the CPU time of that work counts. On a
- * busy machine, the elapsed time can be much longer, and would lead to pauses so long that clients would reconnect.
+ * Returns how many milliseconds to pause after work that took `tookMs` milliseconds. The pause is based on the CPU time
+ * used since `before`, if that is shorter. On a busy machine, the elapsed time can be much longer than the CPU time,
+ * and would cause pauses so long that clients would give up and reconnect.
  */
 function pauseAfter(tookMs: number, before: NodeJS.CpuUsage): number {
   const { user, system } = process.cpuUsage(before);

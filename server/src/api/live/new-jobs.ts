@@ -48,7 +48,8 @@ export class NewJobs {
       const page = await queryView(this.deps, call, (by) => viewOf(this.deps).page(query, countMsMax, by));
       this.count = fromBinary(SearchJobsResponseSchema, page).total;
     } catch (cause) {
-      // A transient error is ignored, because the next attempt may be faster or find the search index ready.
+      // Ignore temporary errors, such as a timeout or a search index that is not ready yet. The count query runs again
+      // shortly.
       if (!isTransient(cause)) this.failure = cause;
     } finally {
       this.running = undefined;

@@ -22,8 +22,8 @@ const spentEveryMs = 10_000;
 const waitSpanMs = 120_000;
 
 /**
- * Returns the live update topic for the overview page. It contains the totals across all queues and the list of alerts,
- * and is refreshed once a second.
+ * Returns the data source for live updates of the dashboard's overview page. It provides the totals across all queues
+ * and the list of alerts, and is refreshed once a second.
  */
 export function overviewTopic(deps: LiveDeps): Topic<Part> {
   let spent = { usd: 0, atMs: Number.NEGATIVE_INFINITY };

@@ -38,8 +38,8 @@ const makers = {
 };
 
 /**
- * The list of workers is read at most once in this many milliseconds. It is slower to read than the list of queues, and
- * it changes whenever a worker fetches a job.
+ * The list of workers is refreshed at most once in this many milliseconds. Refreshing it on every change would be too
+ * expensive, because the list is slow to read and changes whenever a worker fetches a job.
  */
 const workersEveryMs = 1_000;
 

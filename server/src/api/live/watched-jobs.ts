@@ -17,8 +17,8 @@ interface ShownJob {
   seq: number;
   job: WatchedJob;
   /**
-   * The value of `job.changedSeq`, an event sequence number, when the job was last sent to the subscriber. It is -1 if
-   * the job has not been sent yet.
+   * Records how up to date the subscriber's copy of the job is. This is the value that `job.changedSeq` had when the
+   * job was last sent, or -1 if the job has not been sent yet.
    */
   sentSeq: number;
   /** This is true once the subscriber has been told that the job does not exist. */

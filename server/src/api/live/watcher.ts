@@ -35,8 +35,8 @@ export interface Sources {
   /** Maps each subscribed topic to its cached rows. Callers who may see the same data share these caches. */
   boards: ReadonlyMap<number, Board>;
   /**
-   * A key that is equal for callers who may see the same data. If a subscriber's key changes, the subscriber is sent
-   * the whole state again.
+   * Identifies the set of data that the subscriber may see. Callers who may see the same data have the same value. If
+   * the value changes for a subscriber, the server sends that subscriber the whole state again.
    */
   tenant: string;
   /** The cached rows in `boards` include all changes up to this Raft log index. */
@@ -45,7 +45,10 @@ export interface Sources {
 
 /** Holds what one subscriber watches, and which changes it has already been sent. */
 export class Watcher {
-  /** The monotonic time at which the hub began the current response, or 0 if no response is in progress. */
+  /**
+   * The time at which the server started to build or send this subscriber's current response, in milliseconds on the
+   * monotonic clock. It is 0 if no response is in progress.
+   */
   busySinceMs = 0;
   /** For each topic, the version of the cached rows that was last sent to the subscriber. */
   private readonly versions = new Map<number, number>();
@@ -106,8 +109,8 @@ export class Watcher {
   }
 
   /**
-   * Throws unless the caller has permission to read all of the watched data through the regular API methods. This check
-   * runs before every response.
+   * Throws unless the caller has permission to read everything that it has subscribed to. Each kind of data requires
+   * the same permission as the regular API method that returns it. This check runs before every response.
    */
   private checkAccess(boards: ReadonlyMap<number, Board>): void {
     const who = principalOf(this.call);

@@ -26,8 +26,8 @@ export interface FetchQuery {
   selection?: QueueSelection;
   leaseSeconds: number;
   /**
-   * This is true if the worker is fully busy and is only prefetching jobs for later. Such a fetch does not wait for new
-   * jobs, because those should go to idle workers.
+   * This is true if the worker has no free capacity and is only prefetching jobs to run later. Such a fetch does not
+   * wait for new jobs to arrive, because new jobs should go to idle workers.
    */
   isOnlyAhead?: boolean;
   workerId: string;
@@ -129,18 +129,20 @@ export function fetchJobs(
           return reject(tooMany);
         }
         call.onAbort(() => stop?.());
-        // Only unary calls need to be watched for a loss of access here. A stream is closed as a whole when its caller
-        // loses access.
+        // Only a unary call needs to watch for its caller losing access here. For a streaming call, the server already
+        // closes the whole stream when that happens.
         if (who && isUnary) unwatch = deps.guard.watch(who, deps.guard.ruleOf(call), end);
         awake = deps.workerCommands.sleeps(asked.namespace ?? "", { workerId, hostname, queues: wanted }, () => {
           over = true;
-          // If the wait cannot be cancelled, a fetch command is in flight, and its result becomes the response.
+          // An operator has given the worker a command, so stop waiting for jobs. `cancel` returns false if a fetch is
+          // already being written to the Raft log. In that case, the result of that fetch becomes the response.
           if (waiting?.cancel()) onResponse(undefined);
         });
       }
       waiting = started;
       over ||= deps.workerCommands.isOutdated(command, names, workerId, queues);
-      // The caller may have disconnected while a fetch command that found no job was in flight.
+      // Stop waiting if the request is no longer wanted. For example, the caller may have disconnected while the
+      // previous attempt to fetch a job was going through the Raft log.
       if (over || call.aborted) stop();
     };
     const reply = {
@@ -149,8 +151,8 @@ export function fetchJobs(
       none: () => onResponse(undefined),
       beforeWake,
     };
-    // A claim request in the codeQ-compatible API calls `fetchJobs` several times, and the client may have lost access
-    // since the previous call.
+    // Check the caller's access before fetching. One codeQ-compatible request can call `fetchJobs` several times, and
+    // the caller may have lost access since the previous call.
     const lost = lostAccess();
     if (lost === undefined)
       deps.replica.fetch(command, selection && command === asked ? selection : queues, forMs, reply, onWaiting);
@@ -158,7 +160,10 @@ export function fetchJobs(
   });
 }
 
-/** Returns how long a fetch may wait for a job. The wait ends shortly before the call's deadline. */
+/**
+ * Returns how many milliseconds a fetch may wait for a job. If the call has a deadline, the wait ends shortly before
+ * that deadline.
+ */
 function waitMs(clock: Clock, call: Call, leaseSeconds: number): number {
   const askedMs = leaseSeconds <= 0 ? limits.longPollMsDefault : Math.min(leaseSeconds * 1000, limits.longPollMsMax);
   const adjustedMs = askedMs === 30_000 ? 29_500 : askedMs;

@@ -26,37 +26,43 @@ import {
 
 const reader = new LifecycleStreamResponseReader();
 
-/** Validates a frame, and builds its response from the validation errors and the engine's results. */
+/**
+ * Validates one request message (a frame) of a `StreamLifecycle` stream. After the frame has been executed, this class
+ * builds the response by combining the validation errors with the engine's results.
+ */
 export class FrameReport {
-  /** The error if the bytes are not a valid frame. */
+  /** The error that explains why the whole request message is invalid, or undefined if it is valid. */
   readonly refusal: Refusal | undefined;
   /**
-   * The encoded frame that is written to the Raft log. Acks and new jobs that were rejected have been removed from it.
+   * The encoded request message, as it will be written to the Raft log. Any rejected acknowledgements and rejected new
+   * jobs have been removed from it.
    */
   readonly body: Uint8Array;
-  /** The first error of the frame, or an empty string if there is none. */
+  /** The message of the first error found in this request, or an empty string if there is no error. */
   error: string;
   /**
-   * The hash of `body`, which the engine uses to recognize a retried frame. It is undefined if the frame has no retry
-   * ID.
+   * A hash of `body`, which lets the engine recognize a retry of the same request. It is undefined if the client did
+   * not set `retry_id`.
    */
   readonly requestHash: Uint8Array | undefined;
   readonly waitMs: number;
-  /** The number of jobs that the worker could start immediately, or undefined if the frame does not report it. */
+  /**
+   * The number of jobs that the worker could start immediately, or undefined if the worker did not send this number.
+   */
   readonly freeSlots: number | undefined;
   /**
-   * This is set if the frame is a long poll that waits until the worker loses a lease. The value is the last revision
-   * of its leases that the worker has seen.
+   * This is set if the request is a long poll that returns as soon as the worker loses a lease, for example because a
+   * job was cancelled. The value is the `lease_revision` that the worker received in its previous response.
    */
   readonly watchedRevision: number | undefined;
   /**
-   * This is true if the frame has a retry ID, which lets the client resend the frame without executing it twice. Our
-   * SDKs set a retry ID.
+   * This is true if the client has set `retry_id`, which lets it resend the request without the request being executed
+   * twice. Corvo's SDKs set this field.
    */
   readonly hasRetryId: boolean;
   /**
-   * The error, such as a rate limit, for which all new jobs were removed from the frame. It is undefined if the frame
-   * was allowed to enqueue jobs.
+   * If the server rejected all new jobs in this request, for example because of a rate limit, this is the error.
+   * Otherwise, it is undefined.
    */
   readonly jobsRejected: Refusal | undefined;
   private readonly faults: FrameFaults | undefined;
@@ -74,7 +80,10 @@ export class FrameReport {
     private readonly check: FrameCheck,
     request: Uint8Array,
     options: ValidationOptions,
-    /** Returns the reason why the new jobs of a valid frame must be rejected, if there is one. */
+    /**
+     * Returns an error if the new jobs in an otherwise valid request must be rejected, for example because of a rate
+     * limit.
+     */
     rejectsJobs: (frame: Uint8Array, jobs: number) => Refusal | undefined,
   ) {
     this.refusal = check.check(request, options);
@@ -106,27 +115,27 @@ export class FrameReport {
     this.hasWork = this.fetches || writes;
   }
 
-  /** The ID that identifies the frame within its stream. */
+  /** The ID that the client gave this request message, so that it can match the response to the request. */
   get requestId(): bigint {
     return (BigInt(this.requestIdHi) << 32n) | BigInt(this.requestIdLo);
   }
 
-  /** Reports whether any of the frame's new jobs depends on other jobs. */
+  /** Reports whether any of the new jobs in this request depends on other jobs. */
   get dependsOn(): boolean {
     return this.check.dependsOn;
   }
 
-  /** Reports whether validation has removed a new job from the frame. */
+  /** Reports whether any new job in this request failed validation and was removed. */
   get hasInvalidJobs(): boolean {
     return this.rejectedEnqueues.length > 0;
   }
 
-  /** Reports whether the frame adds jobs. */
+  /** Reports whether this request enqueues at least one job. */
   get adds(): boolean {
     return this.enqueues > 0;
   }
 
-  /** The names of the queues that the frame fetches from. */
+  /** The names of the queues from which this request fetches jobs. */
   get queues(): string[] {
     const { frame } = this.check;
     const names: string[] = [];
@@ -135,8 +144,9 @@ export class FrameReport {
   }
 
   /**
-   * The queue set (a list of queue names and patterns) that the frame fetches from. The frame can contain either the
-   * set itself or its ID. The value is an empty string if the frame lists its queues directly.
+   * The queue set (a list of queue names and patterns) from which this request fetches jobs. The value is the set
+   * itself, or a string if the request refers to the set by ID. It is an empty string if the request lists plain queue
+   * names instead.
    */
   get queueSet(): QueueSet | string {
     const { frame } = this.check;
@@ -145,7 +155,7 @@ export class FrameReport {
     return fromBinary(QueueSetSchema, frame.buf.subarray(frame.queueSetStart, frame.queueSetEnd));
   }
 
-  /** The ID of the worker that sent the frame. */
+  /** The ID of the worker that sent this request. */
   get workerId(): string {
     const { frame } = this.check;
     return this.text(frame.workerIdStart, frame.workerIdEnd);
@@ -166,8 +176,8 @@ export class FrameReport {
   }
 
   /**
-   * Returns the encoded frame with `fetchCount` set to 0, so that it leases no jobs. This is used when an operator has
-   * told the worker to stop fetching.
+   * Returns the encoded request with `fetchCount` set to 0, so that it leases no jobs. This is used when an operator
+   * has told the worker to stop fetching.
    */
   withoutFetch(): Uint8Array {
     const message = fromBinary(LifecycleStreamRequestSchema, this.body);
@@ -176,9 +186,10 @@ export class FrameReport {
   }
 
   /**
-   * Reports whether the frame tried to fetch jobs but neither acknowledged nor enqueued any. Call this only if no jobs
-   * were leased. The server delays its response to such an idle frame, so that the client does not poll in a tight
-   * loop. A worker that reports `freeSlots` is never considered idle, because it waits for jobs in a separate frame.
+   * Reports whether the request was an empty poll, which tried to fetch jobs and neither acknowledged nor enqueued any.
+   * Call this only if the fetch found no jobs. The server delays its response to an empty poll, so that the client does
+   * not poll in a tight loop. A request that sets `free_slots` is never delayed, because such a worker waits for jobs
+   * in a separate long poll.
    */
   isIdle(response: Uint8Array): boolean {
     return (
@@ -190,8 +201,9 @@ export class FrameReport {
   }
 
   /**
-   * Builds the frame's response by inserting the validation errors into `bytes`, the engine's response. `bytes` is
-   * undefined if the engine returned nothing. If there are no validation errors, `bytes` is returned without a copy.
+   * Builds the response for the client by adding the validation errors to `bytes`, which is the engine's response.
+   * `bytes` is undefined if the engine returned nothing. If there are no validation errors, `bytes` is returned as it
+   * is.
    */
   response(bytes: Uint8Array | undefined): Uint8Array {
     const plain = this.error === "" && this.rejectedAcks.length === 0 && this.rejectedEnqueues.length === 0;
@@ -230,8 +242,8 @@ export class FrameReport {
   }
 
   /**
-   * Returns the response for a frame that was rejected as a whole. Nothing was executed, and the client will resend the
-   * entire frame, so the response has no results for individual acks or jobs, not even for the invalid ones.
+   * Builds the response for a request that was rejected as a whole. Nothing was executed and the client will resend the
+   * entire request, so the response has a single error and no results for individual acknowledgements or jobs.
    */
   rejectionResponse(refusal: Refusal): Uint8Array {
     const what = this.fetches ? "fetch" : this.enqueues + this.rejectedJobs > 0 ? "enqueue" : "ack";
@@ -274,8 +286,8 @@ function withInvalid<Outcome>(
 }
 
 /**
- * Returns the stage of frame processing that an error message comes from: 0 for acks, 1 for the fetch, 2 for enqueues,
- * or -1 if the message names no stage.
+ * Returns the processing stage that an error message comes from, judging by its prefix: 0 for acknowledging jobs, 1 for
+ * fetching and 2 for enqueuing. Returns -1 if the message has no such prefix.
  */
 function partOf(error: string): number {
   return ["ack", "fetch", "enqueue"].indexOf(/^(?:OVERLOADED: )?(\w+):/.exec(error)?.[1] ?? "");

@@ -54,7 +54,10 @@ export function heartbeatHandler(deps: NativeDeps, table: WorkerRegistry): Unary
 const nothing = new Uint8Array(0);
 const w = new Writer(512);
 
-/** Adds the operator's command for the worker, if there is one, to the engine's response. */
+/**
+ * Adds a pending operator command, such as "stop", to the response of a worker's heartbeat. If `command` is empty, the
+ * response is returned unchanged.
+ */
 function withCommand(response: Uint8Array, command: string): Uint8Array {
   if (command === "") return response;
   w.reset();

@@ -1,5 +1,6 @@
-// Handles StreamLifecycle, the stream over which the SDKs enqueue, acknowledge and fetch jobs in frames. Each frame
-// gets one response, in order. This file also paces the streams and limits how many frames are in flight.
+// Handles `StreamLifecycle`, the bidirectional stream over which the SDKs enqueue, acknowledge and fetch jobs. Each
+// request message on the stream is called a frame, and gets one response, in order. This file also limits the rate of
+// frames on each stream, and the number of frames that are processed at once.
 
 import { create, toBinary } from "@bufbuild/protobuf";
 import { type Reads, requestIdReused } from "@corvo/engine";
@@ -32,8 +33,8 @@ import { FrameReport, withoutQueueSet, withQueueSetId } from "./frame-report.js"
 import { Slots } from "./slots.js";
 
 /**
- * A stream that keeps sending frames with errors is slowed down. Each consecutive error, called a strike, adds this
- * many milliseconds to the delay before the next frame is processed.
+ * A stream that keeps sending requests with errors is slowed down. Each consecutive error, called a strike, adds this
+ * many milliseconds to the delay before the stream's next request is processed.
  */
 const strikeMs = 5;
 const strikesDelayMsMax = 500;
@@ -45,8 +46,8 @@ export function lifecycleHandler(context: NativeDeps, counters: StreamCounters):
   const slots = new Slots(context.options.framesInFlightMax, counters);
   const enter = (call: Call): (() => void) | undefined => {
     try {
-      // When the limit on open streams is reached, clients fall back to sending each frame in its own POST request.
-      // Those requests must therefore not count towards that limit.
+      // When the limit on open streams is reached, clients fall back to sending each stream message as a separate POST
+      // request. The fallback only works if those POST requests do not count towards the same limit.
       if (isSingleExchange(call.header("content-type"))) return undefined;
       return context.open.lifecycleStreams?.enter(call);
     } catch (refusal) {
@@ -74,7 +75,7 @@ export function lifecycleHandler(context: NativeDeps, counters: StreamCounters):
 
 /**
  * Ends a stream with a `NOT_LEADER` response, which tells the client to reconnect to the leader. `requestId` identifies
- * the frame that was not executed.
+ * the request message that was not executed.
  */
 function endWithLeader({ leader }: Cluster, out: MessageSink, requestId = 0n): void {
   const leaderAddr = leader?.clientUrl ?? "";
@@ -88,8 +89,9 @@ function endWithLeader({ leader }: Cluster, out: MessageSink, requestId = 0n): v
 }
 
 /**
- * Holds the Raft command for one frame, and the details that are needed to fetch jobs for it. `wanted` lists the queues
- * that the worker asked for, and `queues` lists the queues that the worker is allowed to fetch from.
+ * Holds the Raft command for one request on a worker's stream, and the details that are needed to fetch jobs for it.
+ * `wanted` lists the queues that the worker asked for, and `queues` lists the queues that the worker is allowed to
+ * fetch from.
  */
 interface LifecycleQuery {
   command: Command;
@@ -102,7 +104,10 @@ interface LifecycleQuery {
   mayFetch?: boolean;
 }
 
-/** Receives the outcome of a frame that fetches jobs and contains no acks or new jobs. */
+/**
+ * The callbacks that receive the outcome of a stream request that only fetches jobs, without acknowledging or enqueuing
+ * any.
+ */
 interface FetchReply {
   /** Called with the engine's response when jobs were leased. */
   granted(bytes: Uint8Array): void;
@@ -112,16 +117,22 @@ interface FetchReply {
   idle(): void;
 }
 
-/** Processes the frames of one lifecycle stream, one after another. */
+/** Processes the request messages (frames) of one `StreamLifecycle` stream, one after another. */
 class LifecycleStream implements BidiStream {
   private readonly check = new FrameCheck();
   private readonly namespace: string;
-  /** The number of consecutive frames that had an error. */
+  /**
+   * The number of consecutive requests on this stream that had an error. The stream is slowed down as this number
+   * grows.
+   */
   private strikes = 0;
   private lastFrameMs = Number.NEGATIVE_INFINITY;
   private isClosed = false;
   private holdsSlot = false;
-  /** While a frame is waiting, this function ends the wait and sends the frame's response. */
+  /**
+   * This is set while the current request is waiting, for example for a job to arrive. Calling it ends the wait early
+   * and sends the response.
+   */
   private stopSleeping: (() => void) | undefined;
   /**
    * The stream's `traceparent` header. Jobs that are enqueued on this stream inherit it unless they have their own
@@ -164,8 +175,8 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Returns how many milliseconds to delay the current frame. The delay keeps the stream below `framesPerSecondMax`,
-   * and grows with each consecutive frame that had an error.
+   * Returns how many milliseconds to wait before processing the stream's current request. The delay keeps the stream
+   * below `framesPerSecondMax` requests per second, and grows with each consecutive request that had an error.
    */
   private paceMs(): number {
     const nowMs = this.context.clock.monotonicMs();
@@ -196,8 +207,9 @@ class LifecycleStream implements BidiStream {
     try {
       if (!report.hasWork && report.jobsRejected && this.rejectsWholeFrame(report, report.jobsRejected))
         return await this.respond(report, report.rejectionResponse(report.jobsRejected));
-      // This frame may be a retry, and its jobs may have been accepted the first time, when the limits were different.
-      // In that case, we must not report the individual jobs as rejected.
+      // Some jobs in this request are invalid, but the request is a retry of one that was already executed. The jobs
+      // may have been accepted the first time, if the server's limits were different then. We therefore reject the
+      // request as a whole, because errors for individual jobs would claim that those jobs were never enqueued.
       if (!report.hasWork && report.hasInvalidJobs && this.wasExecuted(report))
         return await this.respond(report, report.rejectionResponse(requestIdReused()));
       if (report.watchedRevision !== undefined) return await this.watchLeases(report, report.watchedRevision);
@@ -207,38 +219,38 @@ class LifecycleStream implements BidiStream {
       if (turn) await turn;
       this.holdsSlot = true;
       if (this.call.aborted) return;
-      // The caller was authorized when the frame arrived, but may have lost access while the frame waited. We check
-      // again, because a loss of access does not always close the stream immediately.
+      // The caller was authorized when this request arrived, but may have lost access while the request waited. We
+      // check again, because a loss of access does not always close the stream immediately.
       if (wasDelayed || turn || json instanceof Promise) this.context.guard.checkUnchanged(this.call);
       await (report.fetches && !hasRoomForResponse(this.call.principal) ? this.putOff(report) : this.work(report));
     } finally {
       this.releaseSlot();
-      // From here on, the frame no longer counts towards the transport's memory budget. Drop all references to the
-      // frame, so that its memory can be freed.
+      // Drop all references to the request so that it can be garbage collected. Once this method returns, the request
+      // no longer counts towards the server's memory limit for requests.
       this.check.forget();
       this.stopSleeping = undefined;
     }
   }
 
   /**
-   * Reports whether to reject a whole frame, instead of returning an error for each of its new jobs. An error for an
-   * individual job guarantees that the job was not enqueued, so the client may send it again in a new frame. We cannot
-   * guarantee that if an earlier attempt of the same frame has been executed or may still be in flight.
+   * Reports whether to reject a whole request, instead of returning an error for each of its new jobs. An error for an
+   * individual job promises the client that the job was not enqueued and can safely be sent again. We cannot promise
+   * that if an earlier attempt of the same request has been executed or may still be in flight.
    */
   private rejectsWholeFrame(report: FrameReport, { reason, retryAfterMs }: Refusal): boolean {
     if (!report.hasRetryId) return reason === "RATE_LIMITED";
     return retryAfterMs !== undefined || this.wasExecuted(report);
   }
 
-  /** Reports whether the engine has executed a frame with the same retry ID. */
+  /** Reports whether the engine has already executed a request with the same `retry_id`. */
   private wasExecuted({ hasRetryId, body }: FrameReport): boolean {
     const { engine } = this.context.replica;
     return hasRetryId && engine.remembers(Verb.LIFECYCLE, callerOf(this.call).namespace, body);
   }
 
   /**
-   * If the frame arrived in its own POST request, counts it towards the limit on waiting fetches. The limit on open
-   * streams does not cover such requests.
+   * Counts the request towards the limit on waiting fetches if it arrived as a separate POST request instead of on a
+   * stream. The limit on open streams does not cover such requests.
    */
   private countLongPoll(): void {
     if (!this.isClosed && isSingleExchange(this.call.header("content-type")))
@@ -246,8 +258,9 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Handles a long poll for lost leases. It responds as soon as the worker has lost a lease, or when the frame's wait
-   * time is over. `known` is the last revision of its leases that the worker has seen.
+   * Handles a long poll that tells a worker when it has lost a lease, for example because its job was cancelled. It
+   * responds as soon as that happens, or when the request's wait time is over. `known` is the `lease_revision` that the
+   * worker received in its previous response.
    */
   private async watchLeases(report: FrameReport, known: number): Promise<void> {
     if (this.isClosed) return;
@@ -270,20 +283,20 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Sends a frame's response. `bytes` is copied, so the caller may reuse the buffer immediately. If the client is
-   * reading slowly, this returns a promise that resolves when more can be sent.
+   * Sends the response to a request on this stream. `bytes` is copied, so the caller may reuse the buffer immediately.
+   * If the client is reading slowly, this returns a promise that resolves when more can be sent.
    */
   private respond(report: FrameReport, bytes: Uint8Array): void | Promise<void> {
-    // Errors slow a stream down, except in frames with a retry ID. The SDKs batch many unrelated calls into such
-    // frames, and one invalid call must not delay the others.
+    // An error normally slows the stream down. Requests with a `retry_id` are exempt, because they come from the SDKs,
+    // which batch many unrelated calls into one request. One invalid call must not delay the other calls.
     const isStrike = report.error !== "" && !report.error.startsWith("OVERLOADED:") && !report.hasRetryId;
     this.strikes = isStrike ? this.strikes + 1 : 0;
     if (!this.isClosed) return this.out.send(bytes);
   }
 
   /**
-   * Rejects a frame without executing it, because too many of the caller's large responses are still waiting to be
-   * sent. The client will resend the frame.
+   * Rejects a request without executing it, because too many large responses are still waiting to be sent to this
+   * caller. The client will resend the request.
    */
   private putOff(report: FrameReport): void | Promise<void> {
     this.counters.overloaded++;
@@ -292,8 +305,8 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Stops counting the current frame towards the limit on frames in flight. This is also called when a fetch starts to
-   * wait for jobs, so that long polls do not block other frames.
+   * Stops counting the current request towards the limit on concurrently processed stream requests. This is also called
+   * when a fetch starts to wait for jobs, so that long polls do not block other requests.
    */
   private releaseSlot(): void {
     if (!this.holdsSlot) return;
@@ -302,7 +315,7 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Builds the Raft command for a frame, together with the details that are needed to fetch jobs. If an operator has
+   * Builds the Raft command for a request, together with the details that are needed to fetch jobs. If an operator has
    * told the worker to stop fetching, the command is changed so that it leases no jobs.
    */
   private allowed(report: FrameReport): LifecycleQuery {
@@ -331,7 +344,8 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Submits a frame's command to the Raft log. Unlike `fetch`, this method does not wait for jobs to become available.
+   * Submits a request's command to the Raft log. Unlike `fetch`, this method does not wait for jobs to become
+   * available.
    */
   private submit({ command, set, mayFetch }: LifecycleQuery, reply: Reply): void {
     const { replica, nowMs } = this.context;
@@ -341,8 +355,8 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Submits a frame that only fetches jobs, and waits up to `waitMs` milliseconds for a job. The wait ends early if an
-   * operator tells the worker to quiet down, stop or resume.
+   * Submits a request that only fetches jobs, and waits up to `waitMs` milliseconds for a job. The wait ends early if
+   * an operator tells the worker to pause fetching, stop or resume.
    */
   private fetch(
     report: FrameReport,
@@ -369,7 +383,8 @@ class LifecycleStream implements BidiStream {
     };
     const stopWaiting = (): void => {
       over = true;
-      // If the wait cannot be cancelled, a fetch command is in flight, and its result becomes the response.
+      // `cancel` returns false if a fetch is already being written to the Raft log. In that case, we do not respond
+      // here, because the result of that fetch becomes the response.
       if (waiting?.cancel()) none();
     };
     const onWaiting = (started: WaitingFetch): void => {
@@ -393,7 +408,8 @@ class LifecycleStream implements BidiStream {
     };
     const { guard, replica } = this.context;
     // The server is not notified when an API key expires, so we check the caller's access again just before a waiting
-    // fetch takes a job. If the key has expired, the stream is closed on its next frame or within a second.
+    // fetch takes a job. If the key has expired, the fetch ends here without a job. A separate check closes the stream
+    // within a second.
     const beforeWake = (): void => {
       const who = principalOf(this.call);
       if (who && guard.denial(who, guard.ruleOf(this.call))) stopWaiting();
@@ -408,7 +424,8 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Executes a valid frame. The promise resolves when the response has been sent, and rejects if the stream must end.
+   * Executes a validated request from the stream. The promise resolves when the response has been sent, and rejects if
+   * the stream must end.
    */
   private work(report: FrameReport): Promise<void> {
     return new Promise((done, reject) => {
@@ -421,8 +438,8 @@ class LifecycleStream implements BidiStream {
       if (this.check.frame.hasQueueSet) query.command = { ...query.command, body: withoutQueueSet(query.command.body) };
       const resolve = (bytes: Uint8Array): void => {
         const sent = this.respond(report, query.set?.id ? withQueueSetId(bytes, query.set.id) : bytes);
-        // Stop counting the frame as in flight without waiting for the response to be sent. Otherwise, a worker that
-        // does not read its responses could block other workers.
+        // Free this request's concurrency slot without waiting for the response to be sent. Otherwise, a worker that
+        // does not read its responses could hold on to slots and block other workers.
         this.releaseSlot();
         done(sent);
       };
@@ -460,8 +477,8 @@ class LifecycleStream implements BidiStream {
           reject: rejected,
           idle,
         });
-      // From here on, the frame's jobs may get stored, so the call must finish even if its API key is revoked. An error
-      // would make the client believe that the jobs were not enqueued.
+      // The new jobs may be stored from this point on, so we let the call finish even if its API key is revoked in the
+      // meantime. Aborting the call with an error would make the client believe that the jobs were not enqueued.
       if (report.adds && isSingleExchange(this.call.header("content-type")))
         this.context.guard.finishing.add(this.call);
       this.submit(query, {
@@ -471,8 +488,9 @@ class LifecycleStream implements BidiStream {
           const response = report.response(bytes).slice();
           idle();
           this.releaseSlot();
-          // Delay the response only briefly, because the client may be waiting for the results of this frame's acks. A
-          // job that arrives during the delay is left for the next frame to fetch.
+          // The fetch found no jobs, so we delay the response to keep the client from polling in a tight loop. The
+          // delay is short, because the client may be waiting for the results of its acknowledgements. A job that
+          // arrives during the delay is left for the client's next fetch.
           const { clock, options } = this.context;
           const cancelTimer = clock.after(Math.min(idleMs, options.idleFetchSleepMs), () => resolve(response));
           this.stopSleeping = () => {
@@ -493,10 +511,10 @@ const rejectedBefore = refuse(
 );
 
 /**
- * Returns the error that prevents a valid frame from enqueuing its jobs, or undefined if the jobs are allowed. The
+ * Returns an error if the new jobs in a stream request must be rejected, or undefined if they may be enqueued. The
  * checks are the same as for `Enqueue`: permission, the caller's rate limit, and free memory and disk space. If the
- * frame is a retry, its jobs are accepted or rejected as they were the first time, so that the client gets the original
- * response.
+ * request is a retry, its jobs are accepted or rejected as they were the first time, so that the client gets the
+ * original response.
  */
 function rejectsJobsOf(deps: NativeDeps, call: Call, frame: Uint8Array, jobs: number): Refusal | undefined {
   const denied = enqueueDenial(deps, call);

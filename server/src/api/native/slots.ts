@@ -3,11 +3,12 @@
 import { FairQueue } from "@corvo/protocol";
 
 /**
- * A semaphore that limits how many frames are processed at once. When all `max` slots are taken, frames wait, and freed
- * slots go to the waiting namespaces in turn.
+ * A semaphore that limits how many stream requests are processed at once. When all `max` slots are taken, further
+ * requests wait, and freed slots go to the waiting namespaces in round-robin order.
  *
- * A frame can hold its slot for a long time, for example while it reads from disk. So that slow frames cannot block
- * other namespaces, each namespace may always use `max / 32` slots, even if that exceeds the total limit.
+ * A request can hold its slot for a long time, for example while it reads from disk. So that one namespace's slow
+ * requests cannot block the others, each namespace may always use `max / 32` slots, even if that exceeds the total
+ * limit.
  */
 export class Slots {
   private readonly waiting = new FairQueue<{ namespace: string; start: () => void }>();
@@ -18,7 +19,10 @@ export class Slots {
     private readonly counters: { frames: number; framesInFlight: number },
   ) {}
 
-  /** Takes a slot. If none is free, it returns a promise that resolves once the frame has one. */
+  /**
+   * Acquires a slot for one request. If no slot is free, it returns a promise that resolves once the request has been
+   * given a slot.
+   */
   take(namespace: string): void | Promise<void> {
     this.counters.frames++;
     if (this.counters.framesInFlight < this.max || this.isBelowReserve(namespace)) return this.count(namespace, 1);

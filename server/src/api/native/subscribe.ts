@@ -1,4 +1,5 @@
-// Handles Subscribe, which streams events in log order from a given position.
+// Handles the `Subscribe` RPC, which streams job and queue events in the order in which they happened, starting after
+// the event ID that the client gives.
 import { create, toBinary } from "@bufbuild/protobuf";
 import { SubscribeEventSchema, SubscribeRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type MessageSink, rejected, type ServerStreamHandler } from "@corvo/transport";
@@ -9,12 +10,12 @@ import { setLogIndex } from "../../rpc/index-waits.js";
 import { decode } from "../../util/messages.js";
 import type { NativeDeps } from "./deps.js";
 
-/** The empty event that serves as a keepalive, as in Corvo 0.3. */
+/** An empty event, which is sent to keep an idle stream open. */
 const keepalive = toBinary(SubscribeEventSchema, create(SubscribeEventSchema));
 
 /**
- * The maximum size of an event filter, in bytes. It is limited because the filter stays in memory while the stream is
- * open. A filter of about the same size fits in the URL of the HTTP event stream.
+ * The maximum size of an event filter, in bytes. The size is limited because the filter stays in memory while the
+ * stream is open. The HTTP version of this stream takes its filter from the URL, which has about the same limit.
  */
 const filterBytesMax = 32 * 1024;
 
@@ -75,8 +76,8 @@ export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
 }
 
 /**
- * Sends a buffer of messages that each already have their envelope (the length prefix used in RPC streams). If the
- * client's protocol cannot send the buffer as it is, the messages are unwrapped and sent one by one.
+ * Sends a buffer that holds several messages, each already preceded by the length prefix that RPC streams use. If the
+ * client's protocol cannot use the buffer as it is, the prefixes are removed and the messages are sent one by one.
  */
 function sendAll(out: MessageSink, envelopes: Buffer): void | Promise<void> {
   if (out.sendEnvelopes !== undefined) return out.sendEnvelopes(envelopes, 1);

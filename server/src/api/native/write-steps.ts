@@ -1,6 +1,6 @@
-// Serves `WriteSteps`. A request carries the updates of many jobs, and one bad update must not fail the others. An
-// update that the server rejects is therefore left out of the command, and its error is merged into the engine's
-// response.
+// Handles `WriteSteps`, with which workers save the step results of their jobs. One request carries updates for many
+// jobs, and an invalid update must not fail the others. A rejected update is therefore left out of the Raft command,
+// and its error is added to the engine's response afterwards.
 import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { WriteStepsRequestRules } from "@corvo/gen/corvo/field-rules.js";
 import {
@@ -48,9 +48,9 @@ export function writeStepsHandler(deps: RpcDeps): UnaryHandler {
       if (isRefusal(whole) && !isAboutOneUpdate(whole, bytes)) throw toRpcError(whole);
       const checked = isRefusal(whole) ? split(deps, call, bytes) : [whole];
       const parents = checked.flatMap(parentsOfChildren);
-      // When a parent job is retried, its earlier child jobs are put back into their queues. Wait for that before
-      // adding new children, because the old and new children may belong to the same sequence and must then run in
-      // order.
+      // When a parent job is retried, the engine puts its earlier child jobs back into their queues. Wait until that
+      // has finished before adding new children. The old and new children may have to run in order, and the old ones
+      // must then be queued first.
       if (parents.length > 0 && deps.replica.engine.hasCallsToContinue)
         for (const id of new Set(parents)) await deps.replica.whenContinued(id);
       const children = parents.length;
@@ -111,8 +111,8 @@ function split(deps: RpcDeps, call: Call, bytes: Uint8Array): Part[] {
 }
 
 /**
- * Returns one entry for each child job that the updates in `part` would enqueue. Each entry is the job ID of that
- * child's parent.
+ * Returns the parent's job ID for each child job that the updates in `part` would enqueue. A parent with three new
+ * children appears three times.
  */
 function parentsOfChildren(part: Part): string[] {
   if (isRefusal(part) || !part.addsJobs) return [];

@@ -16,7 +16,10 @@ import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
 import type { AdminServiceDeps } from "./deps.js";
 
-/** An RPC response is held in memory as a whole, so larger profiles must be downloaded over HTTP. */
+/**
+ * The maximum size of a profile in an RPC response, in bytes. An RPC response is held in memory as a whole, so larger
+ * profiles must be downloaded over plain HTTP.
+ */
 const profileBytesMax = 128 * 1024 * 1024;
 
 export const adminService = (deps: AdminServiceDeps): Handlers<typeof AdminService> => ({

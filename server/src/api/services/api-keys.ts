@@ -58,8 +58,8 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     const text = (): string => (given !== "" ? given : generateKey(deps, who, namespace, request.requestId));
     const hash = guard.directory.hasSecret ? guard.directory.hashOf(text()) : undefined;
     if (hash !== undefined) {
-      // The errors of the remaining checks reveal whether the key exists, which an attacker could use to guess keys. A
-      // request that supplies its own key therefore counts towards the rate limit for guesses.
+      // A caller who supplies its own key can tell from the errors below whether that key already exists, and could use
+      // this to guess other callers' keys. Such requests are therefore rate limited.
       if (given !== "") limitGuesses(guard, who, hash);
       assertMayChange(guard, who, hash);
     }
@@ -113,10 +113,11 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
       throw invalid("key_hash", "When you set `by_name`, the field `key_hash` must contain the hash of an API key.");
     const { guard } = deps;
     const who = principal(call);
-    // The caller may send either a key's hash or its secret. Any value that is not a known hash could be an attempt to
-    // guess a secret, so it counts towards the rate limit for guesses.
+    // The caller may identify the key by its hash or by its secret. Any value that is not a known hash could be an
+    // attempt to guess a secret, so such requests are rate limited.
     if (!isAdmin(who) && guard.directory.identityOf(request.keyHash) === undefined) spendGuess(guard, who);
-    // If `byName` is set, the client has found the key by its name, so `keyHash` must be a hash and not a secret.
+    // `keyHash` can normally hold either a key's hash or its secret. If `byName` is set, the client got the value by
+    // looking the key up by name, so we treat the value only as a hash.
     const hash = byName === "" ? resolveKeyHash(guard, who, request.keyHash) : request.keyHash;
     if (byName !== "" && guard.directory.hasSecret) checkName(guard, who, request.keyHash, byName);
     if (hash !== undefined) assertMayRevoke(guard, who, hash);
@@ -160,7 +161,10 @@ function checkQuota({ directory }: Guard, namespace: string): void {
   );
 }
 
-/** A key can be revoked by its secret or by its hash, so one key's secret must never equal another key's hash. */
+/**
+ * Throws if a new API key's secret equals another key's hash, or if its hash equals another key's secret. A key can be
+ * revoked by either value, so such a value would be ambiguous.
+ */
 function checkUnambiguous({ directory }: Guard, key: string, keyHash: string): void {
   if (directory.identityOf(key) !== undefined || directory.isKey(keyHash))
     throw invalid("key", "An API key cannot be the same as the hash of another key. Choose a different key.");
@@ -172,7 +176,8 @@ function checkUnambiguous({ directory }: Guard, key: string, keyHash: string): v
  */
 function checkName(guard: Guard, who: Principal, keyHash: string, name: string): void {
   const { directory } = guard;
-  // The error below reveals whether `name` is a key's secret, so the request counts towards the rate limit for guesses.
+  // The error below reveals whether `name` is the secret of an API key. The request is therefore rate limited, so that
+  // it cannot be used to guess secrets.
   if (!isAdmin(who)) spendGuess(guard, who);
   const other = directory.identityOf(directory.hashOf(name.trim()));
   if (other !== undefined && other.keyHash !== keyHash && sees(who, other))
@@ -242,8 +247,8 @@ function generateKey({ guard, nowMs }: RpcDeps, who: Principal, namespace: strin
   const keyOf = (bytes: Buffer): string => `corvo_${bytes.toString("base64url")}`;
   if (requestId === "") return keyOf(randomBytes(32));
   const { directory, signing } = guard;
-  // Request IDs are unique only within the caller's namespace, so the derivation includes that namespace. It can differ
-  // from the namespace of the new key.
+  // Include the caller's namespace in the input from which the key is derived, because request IDs are unique only
+  // within that namespace. The new key itself may belong to a different namespace.
   const sender = `${who.identity.credential}${who.identity.keyHash} ${who.namespace}`;
   const atMs = nowMs();
   const hourAgoMs = atMs - limits.requestIdKeepMs;
@@ -270,11 +275,11 @@ export async function ensureAuthSecret(deps: RpcDeps, call: Call): Promise<void>
 }
 
 /**
- * Counts a request towards the rate limit for guessing API keys. The limit is needed because an attempt to create or
- * revoke a key reveals whether that key exists in another namespace.
+ * Applies the rate limit that prevents callers from guessing API keys. The limit is needed because an attempt to create
+ * or revoke a key reveals whether that key exists in another namespace.
  *
- * Server-wide admins are exempt. Other admins are exempt only for keys that they can already see. Nobody else is exempt
- * even for such keys, because a request that passed despite the limit would confirm the guess.
+ * Server-wide admins are exempt. A namespace's admins are exempt only for keys that they can already see. Other callers
+ * are never exempt, because they could then recognize a correct guess by the absence of a rate limit error.
  */
 function limitGuesses(guard: Guard, who: Principal, keyHash: string): void {
   const known = guard.directory.identityOf(keyHash);
@@ -339,7 +344,10 @@ function assertMayRevoke({ directory }: Guard, who: Principal, keyHash: string):
     throw forbidden("Only an admin can change or revoke an admin key.");
 }
 
-/** Reports whether the caller may see a key. It also returns true if the key does not exist. */
+/**
+ * Returns false if the API key exists but is hidden from the caller. Returns true if the caller may see the key, or if
+ * the key does not exist.
+ */
 export function reachable(guard: Guard, who: Principal, keyHash: string): boolean {
   const known = guard.directory.identityOf(keyHash);
   return known === undefined || sees(who, known);
@@ -353,7 +361,7 @@ function resolveKeyHash(guard: Guard, who: Principal, text: string): string | un
   const { directory } = guard;
   if (directory.identityOf(text) !== undefined) return text;
   const ofText = directory.hasSecret ? directory.hashOf(text.trim()) : undefined;
-  // A secret that a user has chosen can look like a hash.
+  // The text could be a secret even if it has the format of a hash, because users can choose their own secrets.
   const isKey = ofText !== undefined && directory.identityOf(ofText) !== undefined && reachable(guard, who, ofText);
   return keyHashPattern.test(text) && !isKey ? text : ofText;
 }

@@ -27,8 +27,8 @@ export function listAuditLogs(
     method: method.toUpperCase(),
     pathPrefix,
     subject,
-    // Admins of the `default` namespace can act on any namespace, and their audit records do not say which. Those
-    // records are therefore hidden from callers who may see only `default`.
+    // Server-wide admins belong to the `default` namespace, so their audit records are stored there even when they act
+    // on another namespace. We therefore hide admins' records from callers who may see only `default`.
     exceptRole: namespace === defaultNamespace && !who.seesAll ? "admin" : "",
     fromMs: fromMs ?? 0,
     toMs: toMs ?? Number.POSITIVE_INFINITY,

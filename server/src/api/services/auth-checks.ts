@@ -4,7 +4,7 @@ import { defaultOptions, FieldLimits, refusalOf } from "@corvo/protocol";
 import { type Call, type RpcError, rejected } from "@corvo/transport";
 import { type Principal, principalOf } from "../../auth/principal.js";
 
-/** Returns the error for an invalid field. REST reports `restCode` as its code. */
+/** Returns the error for an invalid request field. `restCode` is the error code that REST clients receive. */
 export function invalid(field: string, message: string, restCode = "AUTH_ERROR"): RpcError {
   return rejected(message.endsWith("is required") ? "REQUIRED" : "INVALID_VALUE", message, {
     field,
@@ -15,8 +15,9 @@ export function invalid(field: string, message: string, restCode = "AUTH_ERROR")
 const fieldLimits = new FieldLimits();
 
 /**
- * Checks a request's length limits, measuring strings in bytes instead of characters. Requests that are submitted
- * unchanged as Raft commands do not need this, because command validation makes the same check.
+ * Throws if a request field exceeds its length limit, measuring strings in bytes instead of characters. Call this in
+ * handlers that build their own Raft command. A request that is submitted unchanged as a Raft command gets the same
+ * check automatically.
  */
 export function checkByteLimits(schema: DescMessage, request: Message, restCode?: string): void {
   const violation = fieldLimits.fault(schema, request, defaultOptions);

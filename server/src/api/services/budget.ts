@@ -25,14 +25,15 @@ async function listBudgets(reads: Reads, nowMs: number): Promise<MessageInitShap
 }
 
 /**
- * While counting held jobs, we yield to other requests after checking this many holds, which takes about a millisecond.
+ * While counting the jobs that are on hold, we check this many hold records at a time and then yield to other requests.
+ * That many records take about a millisecond.
  */
 const holdsPerTurn = 5_000;
 const restartsMax = 20;
 
 /**
- * Counts the caller's jobs that are on hold because a budget was exceeded. The scan yields to other requests regularly.
- * If the holds change during a pause so that the scan cannot resume, it starts over.
+ * Counts the caller's jobs that are on hold because a budget was exceeded. The scan pauses regularly to let other
+ * requests run. If the list of held jobs changes during a pause and the scan loses its position, it starts over.
  */
 async function countHeldJobs(reads: Reads): Promise<number> {
   if (reads.seesAll) return reads.heldForBudgets;

@@ -1,5 +1,5 @@
-// Applies one action to many jobs. A small operation runs while the caller waits. A large one becomes a task in the
-// log, which `features/bulk/runner.ts` executes in the background.
+// Applies one action, such as retry or cancel, to many jobs. A small operation runs while the caller waits. A large
+// operation is stored in the Raft log as a task, which `features/bulk/runner.ts` executes in the background.
 
 import { hash } from "node:crypto";
 import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
@@ -198,9 +198,10 @@ function runRemembered(
 ): Promise<BulkResponse> {
   const { jobs, unknownIds: unknown, damagedJobIds, unchangedSinceFence, unchangedSinceIndex } = immediate!;
   const since = { fence: Number(unchangedSinceFence), index: Number(unchangedSinceIndex) };
-  // The commands that change the jobs get IDs derived from the request ID. These keep the original prefix, so that the
-  // engine stores them in the same part of its deduplication table as the job selection. The selection is older, so it
-  // is then always evicted before the results of these commands.
+  // Derive the request IDs of the commands that change the jobs from the client's request ID, keeping its prefix. The
+  // engine's deduplication table is partitioned by prefix, so the stored job selection and the results of these
+  // commands end up in the same partition. The selection is older and is therefore evicted first, so a retry never
+  // finds the selection without the results.
   const id = `${request.requestId.slice(0, 20)}/${hash("sha256", `${logIndex}/${request.requestId}`, "base64url")}`;
   return runNow(
     deps,
@@ -367,7 +368,10 @@ function ownerOfTask(deps: BulkContext, call: Call, target: string): Caller {
   return hasOthers ? caller : { ...caller, flags: caller.flags & ~commandFlags.allNamespaces };
 }
 
-/** Hashes a request with its tags sorted by name, because Go encodes a map in a different order each time. */
+/**
+ * Returns a hash that identifies a request when it is retried. The filter's tags are sorted first, because Go clients
+ * encode a map in a different order each time, which would change the hash.
+ */
 function hashOf(request: pb.BulkRequest): Uint8Array {
   const tags = Object.entries(request.filter?.tags ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   const sorted = { ...request, filter: request.filter && { ...request.filter, tags: Object.fromEntries(tags) } };

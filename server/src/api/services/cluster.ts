@@ -208,8 +208,9 @@ function searchIndexStatus(
 }
 
 /**
- * Returns the handler for an RPC that tells a worker to quiet down, stop or resume. The handler fails if the worker is
- * unknown. If the worker is waiting in a long poll, the command takes effect on that poll immediately.
+ * Returns the handler for an RPC that tells a worker to pause fetching, stop or resume. The handler fails if the worker
+ * is unknown. If the worker is waiting for jobs in a long poll, that poll is interrupted so that the command takes
+ * effect immediately.
  */
 function workerCommand<I extends DescMessage, O extends DescMessage>(
   deps: WorkerServiceDeps,

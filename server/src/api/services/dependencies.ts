@@ -11,7 +11,10 @@ import { stateName } from "../../util/messages.js";
 
 type Dependency = MessageInitShape<typeof JobDependencySchema> & { met: boolean };
 
-/** Returns each dependency with its state and, if it is not met, the reason. A finished job has no dependencies. */
+/**
+ * Returns the jobs that `record` depends on, each with its state. If a dependency is not yet met, its entry also gives
+ * the reason. The list is empty for a finished job.
+ */
 export async function dependencies(deps: RpcDeps, call: Call, record: JobRecord): Promise<Dependency[]> {
   const reads = readsOf(deps, call);
   const stateOf = async (jobId: string): Promise<number | undefined> => {

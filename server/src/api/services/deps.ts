@@ -26,8 +26,8 @@ export interface ServiceDeps extends WorkerServiceDeps, SearchDeps {
   readonly events: EventHub;
   readonly bulkRunner: BulkRunner;
   /**
-   * The shard that these services belong to. They also get the list of all `shards`, because server-wide webhooks and
-   * policies apply to every shard.
+   * The shard that these services belong to. The `shards` field below lists all shards, which the services need because
+   * server-wide webhooks and policies apply to every shard.
    */
   readonly shard: Shard;
   readonly shards: Shards;

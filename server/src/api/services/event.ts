@@ -27,7 +27,8 @@ export const eventService = (deps: ServiceDeps): Handlers<typeof EventService> =
 type EventMessage = MessageInitShape<typeof SubscribeEventSchema>;
 
 /**
- * Returns the matching events after `after_seq`. If some have already been discarded, the page starts with a gap event.
+ * Returns one page of the matching events that follow `after_seq`. If some events after that position have already been
+ * discarded, the page starts with a `gap` event that says how many are missing.
  */
 function listEvents(
   { replica }: ServiceDeps,

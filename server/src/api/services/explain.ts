@@ -44,8 +44,8 @@ export const explainService = (deps: ServiceDeps): Handlers<typeof ExplainServic
 });
 
 /**
- * Returns the main reason why a job has not finished. The reason "cancelling" is returned only if there is no other,
- * because it does not say what the job is waiting for.
+ * Returns the main reason why a job has not finished. A reason with the code `cancelling` is returned only if it is the
+ * sole reason, because it does not say what the job is waiting for.
  */
 function causeIn({ reasons }: Explanation): Reason {
   return reasons.find(({ code }) => code !== ReasonCode.cancelling) ?? reasons[0];
@@ -92,9 +92,9 @@ async function followWaits(deps: ServiceDeps, call: Call, { id, reasons }: Expla
 }
 
 /**
- * If a job is blocked by a failed dependency, updates the reason with the command that would help. The engine cannot
- * tell whether the dependency has finished or was deleted, so we look in the archive of finished jobs. If the
- * dependency is there, we suggest a retry. Otherwise, we suggest cancelling the blocked job.
+ * If a job is blocked because a job that it depends on has failed, adds a suggested CLI command to the explanation. If
+ * the dependency still exists in the archive of finished jobs, we suggest retrying it. If it has been deleted, we
+ * suggest cancelling the blocked job. The engine cannot make this distinction, because it does not read the archive.
  */
 async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reasons }: Explanation): Promise<void> {
   const reason = reasons.find(({ code }) => code === ReasonCode.dependencyFailed);
@@ -110,8 +110,8 @@ async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reason
 }
 
 /**
- * When looking for the ancestor job to retry, we follow at most this many parent links. After that, we suggest running
- * `corvo explain` on the next ancestor.
+ * To run a child job again, the user may have to retry its parent or a more distant ancestor. We follow at most this
+ * many parent links to find that ancestor. After that, we suggest running `corvo explain` on the next ancestor.
  */
 const parentsMax = 32;
 

@@ -70,7 +70,10 @@ const shownOptions = [...copiedOptions, EnqueueRequestSchema.field.creator].filt
   ({ localName }) => localName in JobSchema.field,
 );
 
-/** Returns the message for a job, including its errors and the dependencies that it still waits for. */
+/**
+ * Builds the API's `Job` message from a stored job, including the job's errors and the dependencies that it is still
+ * waiting for.
+ */
 async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promise<Job> {
   const { id: jobId, failures, failuresTotal, waits } = record;
   const firstErrorId = failuresTotal - failures.length + 1;
@@ -88,7 +91,7 @@ async function fullJob(deps: ServiceDeps, call: Call, record: JobRecord): Promis
 const lastErrorCharsMax = 256;
 const flowOption = shownOptions.filter(({ name }) => name === "flow");
 
-/** Returns a job in the short form that searches use. */
+/** Builds the `JobSummary` message for a job, which is the short form that appears in search results and lists. */
 export function jobSummary(record: JobRecord): JobSummary {
   const lastError = record.failures.at(-1)?.error;
   const holds = record.state === JobState.HELD ? record.holds : [];

@@ -57,7 +57,10 @@ export const namespaceService = (deps: ClusterServiceDeps): Handlers<typeof pb.N
   };
 };
 
-/** Returns the memory that a namespace uses and, if there are several shards, its shard and that shard's leader. */
+/**
+ * Returns how many bytes of memory a namespace uses. If the server has several shards, the result also names the shard
+ * that stores the namespace, and that shard's leader.
+ */
 function storageOf({ shards, namespaces, options }: ClusterServiceDeps, name: string) {
   const shard = shards[namespaces.shardOf(name) ?? 0];
   const memoryBytes = BigInt(shard.replica.engine.memoryOf(name));

@@ -1,4 +1,5 @@
-// The methods of OutputService. The server-sent events for browsers are in `features/output/sse.ts`.
+// Implements `OutputService`, which stores and streams the output of running jobs. Browsers can also read that output
+// as server-sent events, which `features/output/sse.ts` implements.
 
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";

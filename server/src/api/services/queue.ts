@@ -51,8 +51,8 @@ export const queueService = (deps: ServiceDeps): Handlers<typeof QueueService> =
 });
 
 /**
- * Returns the handlers that change queues. They pass each request on to the engine, warn if a queue name contains `*`,
- * and add to some dry runs how many queues or jobs would be affected.
+ * Returns the handlers that change queues, which pass each request on to the engine. Some handlers add a warning if the
+ * queue name contains `*`. Some also report, in a dry run, how many queues or jobs the request would affect.
  */
 function queueCommands(deps: ServiceDeps) {
   const plain = commands(deps, QueueService);
@@ -97,7 +97,7 @@ function queueCommands(deps: ServiceDeps) {
   };
 }
 
-/** How many minutes `Queue.trend` covers. */
+/** The number of minutes of history in `Queue.trend`, which shows how a queue's number of pending jobs has changed. */
 const trendMinutes = 30;
 
 export interface QueueRow extends QueueActivity {
@@ -106,8 +106,9 @@ export interface QueueRow extends QueueActivity {
 }
 
 /**
- * Yields the queues that the caller may see, in no particular order. `only` narrows them to one name or pattern, and
- * `workers` is the result of `workersByQueue`. A namespace can have 10,000 queues, so pause regularly while iterating.
+ * Yields the queues that the caller may see, in no particular order. Pass `only` to select one queue name or pattern.
+ * `workers` maps each queue name to its number of workers. A namespace can have 10,000 queues, so code that iterates
+ * over the result should regularly yield to other requests.
  */
 export function* queueRows(
   deps: ServiceDeps,

@@ -14,7 +14,10 @@ import { timestamp } from "../../util/messages.js";
 import { reachable } from "./api-keys.js";
 import { invalid, principal } from "./auth-checks.js";
 
-/** All roles are listed in one response, so their number and their total size are limited. */
+/**
+ * These constants limit the number of custom roles and their combined size, because `ListRoles` returns all roles in
+ * one response.
+ */
 const rolesMax = 1000;
 const sizeOfAllMax = 20_000;
 const rolesOfKeyMax = 32;
@@ -77,7 +80,8 @@ export const roleMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => {
     unassignRole(request, context) {
       const call = callOf(context);
       const isReachable = reachable(deps.guard, principal(call), request.keyHash);
-      // A key of another namespace gets the same response as a key that does not exist.
+      // If the API key belongs to another namespace, respond as if it did not exist, so that the caller learns nothing
+      // about it.
       return isReachable || request.validateOnly ? changes.unassignRole(request, context) : { status: "deleted" };
     },
   };

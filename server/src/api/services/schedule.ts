@@ -42,10 +42,10 @@ export const scheduleService = (deps: RpcDeps): Handlers<typeof pb.ScheduleServi
   return {
     async putSchedule(request, context) {
       const call = callOf(context);
-      // Scheduled runs have the permissions of the caller who created the schedule.
+      // Store the caller's name in the schedule, so that the events of the schedule's jobs show who set it up.
       const response = await put({ ...request, set: "", principal: principalName(call) }, context);
-      // People disable a schedule by giving it an impossible date such as 31 February, so this causes a warning and not
-      // an error.
+      // A cron expression that never matches causes a warning instead of an error, because some people deliberately
+      // disable a schedule with an impossible date such as 31 February.
       if (intervalMs(request.cron) === 0 && neverRuns(request.cron, request.timezone))
         call.addHeader(
           "corvo-warning",
@@ -86,7 +86,7 @@ function validateSchedule(request: Uint8Array, options?: ValidationOptions): Val
   return fault ? refuse("INVALID_VALUE", fault.text, { field: fault.field }) : valid;
 }
 
-/** Validates a schedule set, including the cron expression and time zone of each schedule. */
+/** Validates a `DeclareSchedules` request, including the cron expression and time zone of each schedule in it. */
 function validateSet(request: Uint8Array, options?: ValidationOptions): ValidRequest | Refusal {
   const valid = commandRule(Verb.DECLARE_SCHEDULES).validate(request, options);
   if (isRefusal(valid)) return valid;
@@ -103,8 +103,8 @@ function timingFault({ cron, timezone }: pb.PutScheduleRequest) {
 }
 
 /**
- * Reports whether the application set this request ID itself. SDKs and forwarding followers generate an ID for calls
- * that have none, and those IDs have a known prefix.
+ * Reports whether the application chose this request ID itself. If a call has no request ID, the SDK or a node that
+ * forwards the call generates one, and such generated IDs have a known prefix.
  */
 function isChosenId(id: string): boolean {
   return id !== "" && !id.startsWith(sdkRequestIdPrefix) && !id.startsWith(nodeRequestIdPrefix);
@@ -161,7 +161,8 @@ async function nextRuns(reads: Reads, request: pb.NextRunsRequest, nowMs: number
   const fault = interval > 0 ? undefined : calendarFault(cron, timezone);
   if (fault) throw rejected("INVALID_VALUE", fault.text, { field: fault.field });
   const runs: number[] = [];
-  // The search yields to other work, because the next date may be decades away.
+  // Finding the next run can be slow, because it may be decades away. We therefore yield to other requests between
+  // runs.
   const turn = new Turn();
   for (let at = fromMs; runs.length < count; ) {
     at =
@@ -188,7 +189,8 @@ function contentOf(record: ScheduleRecord): pb.PutScheduleRequest {
 
 function scheduleMessage(reads: Reads, r: ScheduleRecord): MessageInitShape<typeof pb.ScheduleSchema> {
   const put = contentOf(r);
-  // Right after a run, the time of the next run is not yet in the log, so it is computed here.
+  // Just after a schedule has run, the time of its next run has not been written to the Raft log yet. In that case, we
+  // compute the time here.
   const nextMs =
     r.paused || r.nextMs > 0 || intervalMs(put.cron) > 0
       ? r.nextMs

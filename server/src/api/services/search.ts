@@ -36,7 +36,7 @@ import { timestamp } from "../../util/messages.js";
 import type { ServiceDeps } from "./deps.js";
 import { firstReason } from "./explain.js";
 
-/** The timeout for a search, unless the caller's deadline is earlier. */
+/** The timeout for a search, in milliseconds. A search ends sooner if the caller's deadline comes first. */
 const searchMsMax = 5_000;
 /** A `CountJobs` query stops counting after this many milliseconds. */
 const countMsMax = 500;
@@ -123,7 +123,10 @@ async function countJobs(deps: ServiceDeps, call: Call, request: CountJobsReques
   return response;
 }
 
-/** Adds the lease expiry to each active job. The search index omits it, because heartbeats keep changing it. */
+/**
+ * Adds the lease's expiry time to each active job in a search result. The search index does not store that time,
+ * because it changes with every heartbeat.
+ */
 function withLive(engine: Engine, page: SearchJobsResponse): SearchJobsResponse {
   for (const job of page.jobs) {
     const id = job.state === JobState.ACTIVE ? parseJobId(job.id) : undefined;

@@ -49,7 +49,7 @@ export const ssoMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => ({
     assertMayChange(deps, who, before, request);
     const store = command(deps, pb.AuthService.method.setSsoSettings);
     if (request.validateOnly) return store(request, context);
-    // Storing the settings signs out all users of single sign-on, so unchanged settings are not stored again.
+    // Skip the write if nothing has changed, because saving the settings signs out all users of single sign-on.
     if (differs(deps.options.sso, before, request)) await store(request, context);
     if (deps.guard.directory.open)
       deps.log.warn("single sign-on has no effect while authentication is off", {
@@ -59,7 +59,10 @@ export const ssoMethods = (deps: RpcDeps): Handlers<typeof pb.AuthService> => ({
   },
 });
 
-/** The settings that decide who a user is, as opposed to which roles the user gets. */
+/**
+ * The single sign-on settings that determine how users are identified. The remaining settings only determine which
+ * roles users get.
+ */
 const identifying = ["provider", "oidcIssuerUrl", "oidcClientId", "oidcGroupClaim", "samlEnabled"] as const;
 
 /** Reports whether a request changes the effective settings. The formatting of its JSON does not matter. */
@@ -94,8 +97,9 @@ function assertMayChange(
   guard.granting.assertMayGrantRoles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
   for (const grant of added) guard.granting.assertMayGrantToUsers(who, grant);
   if (who.overAll) return;
-  // A user who gets a role through a group loses the default role. If the default role lets users write to another
-  // namespace, a new group role could therefore redirect their jobs into the caller's namespace.
+  // A user who gets a role through a group no longer gets the default role. Suppose that the default role lets users
+  // enqueue jobs in another namespace. By giving their group a role, the caller could move those users, and their
+  // future jobs, into the caller's own namespace. Only a server-wide admin may do that.
   const { defaultRole } = guard.sso.settings;
   const usual = readGrant(defaultRole || "readonly");
   if (added.length > 0 && usual.role !== "readonly" && usual.namespace !== who.namespace)
@@ -121,7 +125,7 @@ function rolesOf(roles: GroupRoles, group: string): ReadonlySet<string> {
   return new Set(Object.hasOwn(roles, group) ? roles[group] : []);
 }
 
-/** Returns the roles that groups have in `one` but not in `other`. */
+/** Compares two mappings of groups to roles, and returns the roles that a group has in `one` but not in `other`. */
 function grantsOnlyIn(one: GroupRoles, other: GroupRoles): string[] {
   return Object.entries(one).flatMap(([group, grants]) => {
     const known = rolesOf(other, group);

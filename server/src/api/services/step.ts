@@ -33,8 +33,9 @@ export function previewRetry(
 export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
   const rule = commandRule(Verb.SIGNAL);
   const signal = command(deps, StepService.method.signalJob);
-  // This variant of the command is used when the disk is too full for a large signal. Setting `addsJobs` applies the
-  // same rule as for new jobs: the request is rejected unless it is a retry of a request that has already succeeded.
+  // This variant of the signal handler is used when the disk is too full for a large signal. It sets `addsJobs`, so
+  // that the signal is treated like a new job on a full disk: it is rejected, unless it is a retry of a request that
+  // has already succeeded.
   const signalIfRetried = command(deps, StepService.method.signalJob, {
     ...rule,
     validate(bytes, options) {
@@ -63,8 +64,8 @@ export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
         });
       const page = await withWarmValues(deps, readPage, (found) => found?.values ?? []);
       if (page === undefined) throw jobNotFound(jobId);
-      // Steps and signals load their values lazily. Copying them loads the values now, before a later change to the job
-      // can erase them.
+      // The `steps` and `unreadSignals` objects load their values lazily. We copy the objects to force the values to
+      // load now, because a later change to the job could erase them.
       return {
         ...page,
         steps: page.steps.map((one) => ({ ...one })),

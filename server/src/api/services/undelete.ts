@@ -1,5 +1,5 @@
-// Tells `corvo undelete` which jobs from a backup no longer exist on the server. The engine repeats this check when the
-// jobs are restored.
+// Tells `corvo undelete` which jobs from a backup no longer exist on the server, and can therefore be restored. The
+// engine repeats this check when it restores the jobs.
 
 import { jobStateNames } from "@corvo/engine";
 import type { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";

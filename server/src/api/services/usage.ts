@@ -37,7 +37,7 @@ const rowsPerTurn = 2_000;
  */
 const restartsMax = 20;
 
-/** Sums the usage records, with pauses for other requests. */
+/** Adds up the token usage and cost recorded since `fromMs`, pausing regularly to let other requests run. */
 async function sumUsage(
   { replica, readTurns }: RpcDeps,
   call: Call,
@@ -70,7 +70,10 @@ function totalsFields({ costNanos, count, ...tokens }: UsageTotals) {
   };
 }
 
-/** Sorts groups by descending cost and then by name. Hours and days are sorted by time instead. */
+/**
+ * Sorts usage groups by cost, highest first, and then by name. If the usage is grouped by hour or day, the groups are
+ * sorted by time instead.
+ */
 function sorted(groups: ReadonlyMap<string, UsageTotals>, by?: UsageGrouping): { key: string; totals: UsageTotals }[] {
   const isTime = by === "hour" || by === "day";
   return [...groups]

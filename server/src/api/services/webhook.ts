@@ -1,5 +1,5 @@
-// Manages webhooks and their deliveries. Every shard has a copy of a server-wide webhook and delivers its own events,
-// so these methods combine the copies.
+// Manages webhooks and their deliveries. A server-wide webhook is copied to every shard, and each shard delivers its
+// own events. The methods in this file combine the data from all of these copies.
 
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
@@ -70,8 +70,9 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       assertMayChange(deps, callOf(context), request.id);
       return changes.testWebhook(request, context);
     },
-    // Each call proposes a new random secret, so the engine would see a retry as a different request that reuses the
-    // request ID, and reject it. We therefore clear the request ID.
+    // This handler generates a new random secret on every call, which the engine uses only if no secret exists yet. A
+    // retry would therefore look like a different request with the same request ID, and the engine would reject it. We
+    // clear the request ID to avoid that.
     revealCallbackSecret: (request, context) =>
       changes.revealCallbackSecret({ ...request, initialSecret: newSecret(), requestId: "" }, context),
     listWebhookDeliveries({ id, state, limit }, context) {
@@ -135,7 +136,7 @@ async function redeliverCopies(deps: ServiceDeps, call: Call, request: Redeliver
   });
 }
 
-/** Returns the message for a webhook, which never contains its secret. */
+/** Builds the API message for a webhook. The message never includes the webhook's signing secret. */
 function webhookMessage(hook: WebhookRecord): Webhook {
   const { secret, lastStatus, lastMs, ...shown } = hook;
   return toMessage(WebhookSchema, {

@@ -13,9 +13,12 @@ import type { LongRead } from "../../rpc/read-turns.js";
 import type { WorkerServiceDeps } from "./deps.js";
 
 export interface WorkerRow extends WorkerRecord {
-  /** What the worker has reported about itself, or undefined if it has not reported within the last hour. */
+  /**
+   * The details that the worker has sent in its heartbeats, such as its SDK version. It is undefined if the worker has
+   * sent no details within the last hour.
+   */
   registered: ReportedWorker | undefined;
-  /** The command that an operator has given the worker, or an empty string if there is none. */
+  /** The command that an operator has given the worker, such as "stop", or an empty string if there is none. */
   order: string;
   patterns: readonly string[];
 }
@@ -23,8 +26,9 @@ export interface WorkerRow extends WorkerRecord {
 type RowWithoutCommand = Omit<WorkerRow, "order" | "patterns">;
 
 /**
- * Returns the caller's workers, most recently seen first. A key with a queue scope sees only the workers of its queues.
- * The function pauses regularly, because a namespace can have 10,000 workers with 100 queues each.
+ * Returns the workers that the caller may see, most recently seen first. An API key that is restricted to certain
+ * queues sees only the workers of those queues. The function pauses regularly to let other requests run, because a
+ * namespace can have 10,000 workers with 100 queues each.
  */
 export async function workerRows(
   deps: WorkerServiceDeps,
@@ -73,7 +77,10 @@ function describe(selection: QueueSelection, { namespace }: ReportedWorker, who:
   };
 }
 
-/** Returns the row for a worker that has only sent heartbeats. It lists only the queues that the caller may see. */
+/**
+ * Builds the worker list entry for a worker that has sent heartbeats but has not fetched any jobs. The entry includes
+ * only the queues that the caller may see.
+ */
 function idleRow(registered: ReportedWorker, who: Principal | undefined): RowWithoutCommand {
   const { workerId: id, hostname } = registered.facts;
   const prefix = registered.namespace === "" ? "" : `${registered.namespace}::`;
@@ -104,7 +111,7 @@ export function workerMessage({ registered, ...w }: WorkerRow): MessageInitShape
 
 const currentMs = 60_000;
 
-/** Counts for each queue the workers that have been seen within the last minute. */
+/** Returns the number of workers for each queue, counting only workers that were seen within the last minute. */
 export async function workersByQueue(
   deps: WorkerServiceDeps,
   call: Call,
