@@ -12,8 +12,8 @@ import { limitNames, principalOf } from "./principal.js";
  */
 const waitingMax = 6000;
 /**
- * A change to a key or role can make the server check the permissions of all open calls again. To limit that load, the
- * next change is delayed by 1 ms for every `callsPerMs` calls that were checked.
+ * A change to an API key or a role can make the server recheck the permissions of every open call. To limit that load,
+ * the server waits before it runs the next change: 1 ms for every `callsPerMs` calls that it rechecked.
  */
 const callsPerMs = 2000;
 
@@ -35,8 +35,8 @@ export class AccessChanges {
     "OVERLOADED",
   );
   /**
-   * The round-robin queue that decides which namespace runs a change next. Each waiting change adds one entry, which
-   * refers to the queue of changes for that change's namespace.
+   * Decides which namespace runs an access change next, in round-robin order. Each namespace has its own queue of
+   * waiting changes. For every waiting change, `turns` holds one reference to that namespace's queue.
    */
   private readonly turns = new FairQueue<FairQueue<Change>>();
   private readonly queues = new Map<string, FairQueue<Change>>();

@@ -25,7 +25,7 @@ import { countOf } from "./wire.js";
 interface Checks {
   directory: Directory;
   limits: CallLimits;
-  /** Returns the error for a caller who has lost access since it was admitted, or undefined if it still has access. */
+  /** Returns an error if the caller has lost access since it was authenticated, and otherwise undefined. */
   lost(principal: Principal, access: Access): RpcError | undefined;
   /** Logs that the caller lacks the permission that `access` requires, and returns the error to send. */
   denyPart(call: Call, access: Access): RpcError;
@@ -55,8 +55,8 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
         checkAgain(call);
         const principal = principalOf(call);
         if (principal?.session === undefined) return handler.handle(call, request, out);
-        // Signing out ends only the calls that are registered with `watch`, so a browser session's stream is registered
-        // here.
+        // When a browser signs out, the server ends only those of its calls that were registered with `watch`. This
+        // stream belongs to a browser session, so it must be registered.
         const served = handler.handle(call, request, out);
         return served.finally(checks.watch(principal, access, (why) => out.end(why)));
       },
@@ -76,8 +76,9 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
 }
 
 /**
- * Counts each item of a batch as one call against the rate limit. The request has not been validated yet, so the cost
- * is capped. Otherwise a fetch with an absurd count could block its API key for days.
+ * Wraps the handler of a batch method, so that each item in the batch counts as one call against the rate limit. The
+ * number of items is capped, because the request has not been validated yet. Otherwise a fetch that asks for an absurd
+ * number of jobs could block its API key for days.
  */
 function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: CallLimits): UnaryHandler {
   const count = countOf(cost);
@@ -130,10 +131,11 @@ const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions
 const guardedFields = [
   { field: CommitRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
   { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
-  // Like `revise` above, `keep_steps` can leave a job with saved step results that contradict each other, such as two
-  // different amounts for one payment.
+  // A retry with `keep_steps` needs the permission to approve jobs, because it can leave a job with saved step results
+  // that contradict each other, such as two different amounts for one payment.
   { field: RetryJobRequestSchema.field.keepSteps, needs: JobService.method.approveJob },
-  // A forced retry can repeat a step, such as a payment, whose first effect was never undone.
+  // A retry with `force` needs the permission to approve jobs, because it can repeat a workflow step that has already
+  // taken effect, such as a payment that was never refunded.
   { field: RetryJobRequestSchema.field.force, needs: JobService.method.approveJob },
   { field: DeclareSchedulesRequestSchema.field.takeOver, needs: ScheduleService.method.putSchedule },
 ].map(({ field, needs }) => ({ message: field.parent, count: countOf(field), access: accessTo(needs) }));
@@ -146,8 +148,8 @@ const workerParts = [
 ];
 
 /**
- * Returns a method's access rule. A message on the `StreamLifecycle` stream can combine acks, a fetch and enqueues, so
- * that stream's rule also lists the rules of the equivalent unary methods in `parts`.
+ * Returns a method's access rule. `StreamLifecycle` is a special case, because one of its messages can combine acks, a
+ * fetch and enqueues. Its rule therefore has a `parts` field, which lists the rules of the equivalent unary methods.
  */
 export function ruleOfMethod(method: DescMethod): Access {
   if (method !== WorkerService.method.streamLifecycle) return accessTo(method);
@@ -156,8 +158,8 @@ export function ruleOfMethod(method: DescMethod): Access {
 }
 
 /**
- * Checks the acks and the fetch in a `StreamLifecycle` message, and returns the first access rule that the identity
- * does not satisfy, if any. The enqueues in the message are checked separately, by `enqueueDenial`.
+ * Checks that the identity is allowed to send the acks and the fetch in a `StreamLifecycle` message. Returns the first
+ * access rule that it does not satisfy, if any. `enqueueDenial` checks the enqueues in the message separately.
  */
 function missingPart(identity: Identity, { parts }: Access, request: Uint8Array): Access | undefined {
   if (parts === undefined) return undefined;

@@ -34,8 +34,8 @@ export class CallLimits {
 
   /**
    * Counts a call against the rate limit, and returns an error if the limit is exceeded. Set `isDenied` if the caller
-   * lacks the permission for the call. Each denied call writes a log line, so denied calls with a credential are
-   * limited even if rate limits are off.
+   * lacks the permission for the call. An authenticated caller's denied calls are limited even if rate limits are
+   * turned off, because each denial writes a log line.
    */
   spend(
     { identity, overAll, token }: Principal,
@@ -56,8 +56,8 @@ export class CallLimits {
     // cannot lock the admins out by setting a tiny limit.
     const own = overAll ? undefined : this.directory.limitsOf(identity.namespace);
     if (!limits.enabled && !isDenied && !setsLimit(own, kind)) return undefined;
-    // The job tokens created with an API key share a separate rate limit, so that browsers that use those tokens cannot
-    // exhaust the limit of the key itself.
+    // All job tokens that were created with one API key share a rate limit, which is separate from the key's own limit.
+    // Browsers that use the tokens therefore cannot use up the key's limit.
     return this.limiter.spend(
       `${token ? "tokens of" : identity.credential} ${identity.keyHash}`,
       kind,

@@ -9,8 +9,9 @@ export const sessionCookie = "corvo_session";
 export const signInCookie = "corvo_sign_in";
 
 /**
- * Returns the first non-empty credential from `X-API-Key`, a bearer token and the `corvo_api_key` cookie, in that
- * order. Browsers attach cookies to requests from any site, so the cookie counts only for this server's own pages.
+ * Returns the request's credential. It is taken from the `X-API-Key` header, a bearer token or the `corvo_api_key`
+ * cookie, whichever is the first to be non-empty. The cookie is ignored on requests from other websites, because a
+ * browser attaches cookies to those requests too.
  */
 export function credentialOf(header: (name: string) => string | undefined): string {
   const key = header("x-api-key");
@@ -22,8 +23,8 @@ export function credentialOf(header: (name: string) => string | undefined): stri
 }
 
 /**
- * Returns a browser's session cookie, or an empty string if there is none. The cookie counts only together with the
- * `Connect-Protocol-Version` header, which pages of other sites cannot send.
+ * Returns a browser's session cookie, or an empty string if there is none. The cookie is ignored unless the request
+ * also has the `Connect-Protocol-Version` header, which pages of other websites cannot send.
  */
 export function sessionOf(header: (name: string) => string | undefined): string {
   return header("connect-protocol-version") === undefined ? "" : cookieOf(header, sessionCookie);
@@ -42,7 +43,8 @@ export function cookieOf(header: (name: string) => string | undefined, name: str
 
 /** Reports whether a credential has the form of a signed JWT. */
 export function isJwt(credential: string): boolean {
-  // The pattern matches the Base64 of a JSON header, which starts with `{` and then a quote or white space.
+  // A JWT begins with a Base64-encoded JSON header. The start of this pattern matches the encoding of `{` followed by a
+  // quote or white space.
   return /^e(?:y[AJ]|w[0ko])[\w-]+\.[\w-]+\.[\w-]+$/.test(credential);
 }
 

@@ -36,8 +36,8 @@ export class Granting {
   /** Throws if one of the roles has permissions that the caller does not have. */
   assertMayGrantRoles({ identity }: Principal, roles: readonly string[]): void {
     if (identity.role === "admin") return;
-    // The role `admin` can also give access to other namespaces. The permission check below would miss that, so this
-    // role is checked by name.
+    // Only an admin may grant the role `admin`, because that role can give access to other namespaces. The check below
+    // compares only the allowed methods and would miss this, so the role is checked by name.
     if (roles.includes("admin")) throw forbidden('Only an admin can grant the role "admin".');
     const known = this.directory.roles;
     const missing = roles.find((role) => !isBuiltIn(role) && !known.has(role));
@@ -47,7 +47,7 @@ export class Granting {
     this.assertHasPermissions(identity, (access) => allows(access, roles, custom));
   }
 
-  /** Throws if a key has more access than the caller. */
+  /** Throws if the key's namespace, queue scope or expiry time would give it more access than the caller has. */
   assertMayGrantReach(who: Principal, key: Reach): void {
     if (!who.overAll && key.namespace !== who.namespace)
       throw forbidden(`You only have access to the namespace ${who.namespace}.`);
@@ -55,8 +55,8 @@ export class Granting {
       throw forbidden(
         "The field `queue_scope` includes queues that your own API key cannot access. List only queues that your key can access.",
       );
-    // A single sign-on user keeps access after their current token expires, so the token's expiry does not limit how
-    // long a key that they create may last.
+    // Normally, a new API key may not outlive its creator's credential. Single sign-on users are exempt, because they
+    // can get a new token when their current token expires.
     const expiresAtMs = who.identity.credential === "sso" ? 0 : who.identity.expiresAtMs;
     if (expiresAtMs !== 0 && (key.expiresAtMs === 0 || key.expiresAtMs > expiresAtMs))
       throw forbidden(
@@ -65,9 +65,10 @@ export class Granting {
   }
 
   /**
-   * Throws unless the caller may give a custom role the `wanted` permissions. The caller must have those permissions
-   * itself. It may not add permissions to a role that is assigned to keys or users with wider access than its own. It
-   * also may not change a role that other namespaces use, because that would end the open calls in those namespaces.
+   * Throws unless the caller may set a custom role's permissions to `wanted`. There are three rules. The caller must
+   * have those permissions itself. The caller may not add permissions if a key or user with that role has wider access
+   * than the caller. The caller may not change a role that other namespaces use, because that would end the open calls
+   * in those namespaces.
    */
   assertMaySetPermissions(who: Principal, role: string, wanted: CustomRole): void {
     if (who.overAll && who.identity.expiresAtMs === 0) return;
@@ -93,7 +94,8 @@ export class Granting {
   }
 
   /**
-   * Returns the roles that the caller may not change or delete, because keys or users of other namespaces have them.
+   * Returns the roles that are assigned to keys or users in other namespaces, and that the caller therefore may not
+   * change or delete.
    */
   lockedRoles(who: Principal): Set<string> {
     const locked = new Set<string>();

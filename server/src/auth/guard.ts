@@ -1,5 +1,4 @@
-// The entry point for authentication and authorization. `Guard` owns the other parts of this folder, and every request
-// passes through it.
+// Defines `Guard`, which authenticates and authorizes every request with the help of the other modules in this folder.
 
 import type { DescMethod } from "@bufbuild/protobuf";
 import type { Engine } from "@corvo/engine";
@@ -43,13 +42,13 @@ export interface GuardOptions extends CallLimitOptions {
   auditTo: AuditTarget;
   adminPassword: string;
   sso: SsoSettings;
-  /** When the flags in `sso` were last changed, in Unix milliseconds. */
+  /** When the single sign-on command-line flags last changed, in Unix milliseconds. */
   ssoSinceMs: number;
   /** When the admin password was last changed, in Unix milliseconds. */
   passwordSinceMs: number;
   /** The keys that sign sessions and job tokens, as returned by `signingKeysOf`. */
   signingKeys: readonly Uint8Array[];
-  /** Decides which requests are accepted while authentication is off. Without it, all requests are. */
+  /** Decides which requests are accepted while authentication is off. If this is not set, all requests are accepted. */
   protectedMode?: ProtectedMode;
   /**
    * Reports whether a caller must be rejected because this node's copy of the API keys may be out of date. In that case
@@ -62,8 +61,8 @@ export interface GuardOptions extends CallLimitOptions {
   /** Called when a client is blocked because of too many wrong credentials. */
   onBlocked?: (client: string, blockMs: number) => void;
   /**
-   * Called when an authenticated caller lacks a permission. Such calls change nothing and are not in the audit log, so
-   * the server log records them.
+   * Called when a call is denied because the authenticated caller lacks a permission. Denied calls change nothing and
+   * are not in the audit log, so this callback lets the server write them to its own log.
    */
   onDenied?: (principal: Principal, what: string, why: string) => void;
 }
@@ -92,15 +91,15 @@ export class Guard {
   readonly granting: Granting;
   readonly limits: CallLimits;
   /**
-   * A rate limit per namespace for requests that could be used to guess another API key, such as creating a key with a
-   * secret that the caller chooses.
+   * Limits, per namespace, the rate of requests that could be used to guess an existing API key. An example is a
+   * request that creates a key with a secret of the caller's choosing.
    */
   readonly chosenKeys = new RateLimiter(() => this.options.clock.monotonicMs());
   readonly changes: AccessChanges;
   readonly watched = new WatchedCalls((principal, access) => this.denial(principal, access));
   /**
-   * The streaming calls that are allowed to finish and send their response even if the caller loses access meanwhile,
-   * as unary calls are.
+   * The streaming calls that must not be cut off if their caller loses access. Like unary calls, they are allowed to
+   * finish and send their response.
    */
   readonly finishing = new WeakSet<object>();
   /** The access rule of each method, by the method's path. */
@@ -165,9 +164,10 @@ export class Guard {
   }
 
   /**
-   * Returns the caller of a request if the request would be accepted, so that it can be routed to the shard of the
-   * caller's namespace. This does not count against the rate limit or log a denial, but a wrong credential still counts
-   * towards blocking the client. `path` is the URL path of an RPC method or of an event stream.
+   * Identifies the caller of a request, so that the request can be routed to the shard of the caller's namespace. The
+   * caller is returned only if the request would be accepted. This check does not count against the rate limit or log a
+   * denial, but a wrong credential still counts towards blocking the client. `path` is the URL path of an RPC method or
+   * an event stream.
    */
   peek(
     header: (name: string) => string | undefined,
@@ -187,8 +187,9 @@ export class Guard {
   }
 
   /**
-   * A synchronous version of `peek` without side effects. It returns undefined for JWTs, whose verification may have to
-   * wait, and for wrong credentials, which it does not count as guesses.
+   * Identifies the caller of a request like `peek`, but synchronously and without side effects. It returns undefined
+   * for a JWT, because verifying one may be asynchronous. It also returns undefined for a wrong credential, without
+   * counting that as a failed attempt.
    */
   peekNow(header: (name: string) => string | undefined, path: string, peer: string): Principal | undefined {
     const credential = credentialOf(header);
@@ -281,10 +282,7 @@ export class Guard {
     return identity instanceof RpcError ? identity : { identity };
   }
 
-  /**
-   * Returns the identity of a single sign-on user, or the error with which the user is rejected. `check` does the same
-   * for API keys and the admin password.
-   */
+  /** Returns the identity of a single sign-on user, or an error if the user is rejected. */
   private checkPerson(
     signedIn: SignedIn,
     wanted: string,
@@ -304,7 +302,7 @@ export class Guard {
     return ms > 0 ? blocked(ms) : undefined;
   }
 
-  /** Returns the client's network, which identifies a caller without a credential in rate limits. */
+  /** Returns the network address of the client. Rate limits use it to tell apart callers that have no credential. */
   networkOf(call: Call): string {
     return clientNetwork(clientAddress((name) => call.header(name), call.peer, this.options.trustedProxies));
   }
@@ -321,7 +319,8 @@ export class Guard {
     if (isBlocked !== undefined && !generatedKeyPattern.test(credential)) return isBlocked;
     const identity = this.directory.identify(credential);
     if (identity instanceof RpcError) {
-      // An expired key does not count as a guess, because many workers may still be sending it.
+      // An expired key does not count as an attempt to guess a credential, because many legitimate workers may still be
+      // sending it.
       if (credential !== "" && !generatedKeyPattern.test(credential) && !this.directory.isKey(credential))
         this.noteWrong(credential, header, peer);
       return identity;
@@ -330,9 +329,9 @@ export class Guard {
   }
 
   /**
-   * Reports whether a request must be rejected because its namespace does not exist. The CLI and the SDK ask for this
-   * check with a header, because a typo would otherwise look like an empty namespace or create a new one. Other clients
-   * can use a namespace that was never created. The methods that manage namespaces are exempt.
+   * Reports whether a request must be rejected because its namespace does not exist. By default, a request may use a
+   * namespace that was never created. The CLI and the SDK send a header to turn on this check, because a mistyped name
+   * would otherwise look like an empty namespace or create a new one. The methods that manage namespaces are exempt.
    */
   private unknownNamespace(name: string, header: (name: string) => string | undefined, access: HttpAccess): boolean {
     return Boolean(header(mustExistHeader)) && access.resource !== "namespaces" && !this.directory.knowsNamespace(name);
@@ -389,7 +388,10 @@ export class Guard {
     return this.rulesOfMethods.get(method);
   }
 
-  /** Throws if the caller has lost access while its call waited to begin. */
+  /**
+   * Checks the caller's access again after a call has waited to start, and throws if the caller has lost access
+   * meanwhile.
+   */
   checkAgain(call: Call): void {
     const [principal, access] = [principalOf(call), this.ruleOf(call)];
     const refusal = principal && access?.caller !== Caller.anybody ? this.lost(principal, access) : undefined;
@@ -397,8 +399,8 @@ export class Guard {
   }
 
   /**
-   * Throws if the caller's access has changed in any way. Use it when a call acts on data that it selected before a
-   * wait.
+   * Throws if the caller's access has changed in any way since it was authenticated. Use this when a call selects data,
+   * waits, and then acts on that data, because the selection was based on the earlier access.
    */
   checkUnchanged(call: Call): void {
     const principal = principalOf(call);

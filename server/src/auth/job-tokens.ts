@@ -17,10 +17,12 @@ import type { SigningKeys } from "./signing-keys.js";
 const prefix = "corvo_job.";
 const tokenPattern = /^corvo_job\.([\w-]+)\.([\w-]{43})$/;
 
-/** The content of a token. */
+/** The claims that a job token contains. */
 interface Claims extends JobToken {
   namespace: string;
-  /** The token's creator, in the form of `Session.subject`. It is empty if authentication was off. */
+  /**
+   * Identifies who created the token, in the same format as `Session.subject`. It is empty if authentication was off.
+   */
   subject: string;
   /** When the token was created, in Unix milliseconds. */
   createdMs: number;
@@ -64,8 +66,8 @@ export class JobTokens {
   }
 
   /**
-   * Checks a token's signature and returns the caller that it stands for. `Guard.lost` checks whether the token has
-   * expired.
+   * Verifies a job token's signature, and returns the principal that the token represents. It does not check whether
+   * the token has expired, which `Guard.lost` does.
    */
   verify(text: string): Principal | RpcError {
     const [, body = "", signature = ""] = tokenPattern.exec(text) ?? [];
@@ -87,15 +89,18 @@ export class JobTokens {
   }
 
   /**
-   * Returns the text that a token's signature covers. The text includes the value of `Sessions.markOf`, which changes
-   * whenever the creator's API key is disabled, so enabling the key again does not make old tokens valid.
+   * Returns the text that is signed for a job token. It includes a fingerprint of the creator's credential, which
+   * changes whenever the creator's API key is disabled. Old tokens therefore stay invalid even if the key is enabled
+   * again.
    */
   private textToSign(body: string, { subject }: Claims): string {
     return `job token ${body} ${this.sessions.markOf(subject)}`;
   }
 }
 
-/** Parses claims whose signature has not been checked yet. */
+/**
+ * Parses the claims in a job token. They cannot be trusted yet, because the token's signature has not been verified.
+ */
 function parseClaims(body: string): Claims | undefined {
   try {
     const claims = JSON.parse(Buffer.from(body, "base64url").toString());
@@ -135,7 +140,10 @@ function acceptsToken(url: string): boolean {
   return outputJobId(url) !== undefined || url.split("?", 1)[0] === "/api/v1/signals";
 }
 
-/** Lets pages of any origin use job tokens, and takes tokens out of URLs before anything can log them. */
+/**
+ * Adapts HTTP requests that use job tokens for browsers. It allows cross-origin requests, and moves a token from the
+ * URL into a header so that the token is never logged.
+ */
 export const browserTokens: BrowserTokens = {
   moveToHeader(url, headers) {
     if (!acceptsToken(url)) return url;

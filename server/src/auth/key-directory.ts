@@ -32,9 +32,9 @@ export class Directory {
   /** The value of `engine.authVersion` when this cache was last refreshed, or -1 before the first refresh. */
   private version = -1;
   private secret: Uint8Array | undefined;
-  /** This is true once the server has had an enabled key, even if that key was deleted later. */
+  /** Whether the server has ever had an enabled API key. It stays true after that key is deleted. */
   private hasKeys = false;
-  /** The keys that callers have presented, by their secret. `textOfKey` is the reverse map. */
+  /** Maps the secret of each API key that callers have used to the key's identity. `textOfKey` is the reverse map. */
   private readonly byText = new Map<string, Identity>();
   private readonly byHash = new Map<string, Identity>();
   private readonly textOfKey = new Map<Identity, string>();
@@ -92,7 +92,7 @@ export class Directory {
   get passwordIdentity(): Identity | undefined {
     return this.password;
   }
-  /** A digest of the admin password, which changes whenever the password does. */
+  /** A digest of the admin password, which is used to detect that the password has changed. */
   get passwordMark(): string {
     return this.passwordDigest.toString("hex");
   }
@@ -174,7 +174,7 @@ export class Directory {
     return true;
   }
 
-  /** Creates or updates a key's identity, and returns true if its access has changed. */
+  /** Creates or updates the cached identity of an API key. Returns true if the key's access has changed. */
   private setKey(command: ApiKeyCommand): boolean {
     let identity = this.byHash.get(command.keyHash);
     if (identity === undefined) this.byHash.set(command.keyHash, (identity = new Identity("key", command.keyHash)));
@@ -234,7 +234,9 @@ export class Directory {
     identity.changed();
   }
 
-  /** Returns the rate limits that a namespace sets for its keys in place of the server's limits. */
+  /**
+   * Returns a namespace's own rate limits, which override the server-wide limits for the API keys in that namespace.
+   */
   limitsOf(namespace: string): Partial<Limits> | undefined {
     return this.namespaceRecords.get(namespace)?.limits;
   }
@@ -254,13 +256,13 @@ export class Directory {
     return this.roleRecords;
   }
 
-  /** The namespaces that were created, by name. */
+  /** The namespaces that were explicitly created, keyed by name. */
   get namespaces(): ReadonlyMap<string, NamespaceRecord> {
     this.refresh();
     return this.namespaceRecords;
   }
 
-  /** Returns the record of which sessions a user has signed out of. It is cached until that user signs out again. */
+  /** Returns the sessions that a user has signed out of. The result is cached until that user signs out again. */
   signOutsOf(user: string): SignOuts {
     this.refresh();
     let known = this.signOuts.get(user);
@@ -312,9 +314,9 @@ export class Directory {
   }
 
   /**
-   * Returns the HMAC of a text under the cluster's secret. This is used both to hash API keys and, by `SigningKeys`, to
-   * sign sessions. Signed texts always contain a space and API keys never do, so an attacker cannot obtain the HMAC of
-   * a signed text by creating a key with that text and reading the key's hash.
+   * Returns the HMAC of `text` under the cluster's secret. It is used both to hash API keys and to sign sessions.
+   * Sharing the secret is safe, because a signed text always contains a space and an API key never does. An attacker
+   * therefore cannot forge a signature by creating an API key equal to the text and reading that key's hash.
    */
   mac(text: string): Buffer {
     if (this.secret === undefined) throw new Error("the server has not generated its signing secret yet");

@@ -1,6 +1,6 @@
-// Translates between the queue names that a caller uses (`mail`) and full names (`acme::mail`), and decides which
-// queues a caller may see. Waiting fetches, the event log, the search index and the usage records all use full names.
-// For reads of the engine's own state, `Reads` does this translation.
+// Translates between the queue names that a caller uses (`mail`) and full names, which include the namespace
+// (`acme::mail`). It also decides which queues a caller may see. This is needed for waiting fetches, the event log, the
+// search index and usage records, which all use full names. The engine's `Reads` class does its own translation.
 
 import { foreignName } from "@corvo/engine";
 import { type RpcError, rejected } from "@corvo/transport";
@@ -26,7 +26,7 @@ export function knownQueues(principal: Principal | undefined): QueueFilter | und
   return (queue) => mayKnowQueue(principal, queue);
 }
 
-/** Converts a queue's full name to the name that the caller uses. */
+/** Converts a queue's full name, such as `acme::mail`, to the name within the caller's namespace, such as `mail`. */
 export function ownName(principal: Principal | undefined, queue: string): string {
   return principal !== undefined && queue.startsWith(principal.prefix) ? queue.slice(principal.prefix.length) : queue;
 }

@@ -44,8 +44,8 @@ export class WatchedCalls {
   }
 
   /**
-   * Ends the open calls of sessions that were signed out. Anyone with an API key can trigger a sign-out, so the calls
-   * are looked up by session ID instead of by scanning all open calls.
+   * Ends the open calls of sessions that were signed out. The calls are looked up by session ID instead of by scanning
+   * all open calls. This must be cheap, because anyone with an API key can sign in and out repeatedly.
    */
   endSessions(ids: readonly string[]): void {
     for (const id of ids) this.endLost(this.bySession.get(id) ?? []);

@@ -4,9 +4,9 @@
 type Headers = (name: string) => string | undefined;
 
 /**
- * Returns the origin of the web page that sent a request, or undefined if that is this server or the request is not
- * from a page. Scripts cannot forge the headers that are used here. Some requests, such as those for images, have no
- * `Origin`, so `Sec-Fetch-Site` is checked too.
+ * Returns the origin of the web page that sent a request. Returns undefined if the page belongs to this server, or if
+ * the request did not come from a page. It relies on the `Origin` and `Sec-Fetch-Site` headers, which scripts cannot
+ * forge. Both are needed, because some requests, such as those for images, have no `Origin`.
  */
 export function otherOrigin(header: Headers): string | undefined {
   const origin = header("origin");
@@ -16,8 +16,8 @@ export function otherOrigin(header: Headers): string | undefined {
 }
 
 /**
- * Reports whether an origin names the host of the request. The scheme is ignored, because a proxy may have terminated
- * TLS.
+ * Reports whether `origin` has the same host as the request's `Host` header. The scheme is ignored, because a proxy may
+ * have terminated TLS.
  */
 function isSameHost(origin: string, host: string | undefined): boolean {
   const plain = /^https?:\/\/([^/]+)$/i.exec(origin)?.[1].toLowerCase();

@@ -8,7 +8,7 @@ import { forbidden } from "./refusals.js";
 /** At most this many principals are cached for one identity. Any others are created anew for each call. */
 const principalsMax = 1000;
 
-/** Caches one principal for each identity and namespace, so that a call does not need to allocate one. */
+/** Caches a `Principal` object for each pair of identity and namespace, to avoid an allocation on every call. */
 export class PrincipalCache {
   private readonly known = new WeakMap<Identity, Map<string, Principal>>();
 

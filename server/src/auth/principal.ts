@@ -14,8 +14,8 @@ import type { Session } from "./sessions.js";
 export const defaultNamespace = "default";
 
 /**
- * A credential with its current permissions. When a key or role changes, this object is updated in place and its
- * `edition` counter increases, which ends the calls that were started with the old permissions.
+ * A credential with its current permissions. When an API key or a role changes, this object is updated in place and its
+ * `edition` counter increases. The server uses that counter to end calls that started with the old permissions.
  */
 export class Identity {
   name = "";
@@ -50,7 +50,10 @@ export class Identity {
     readonly credential: "key" | "password" | "sso" | "none" | undefined,
     /** The hash of the API key, or the ID of the single sign-on user. It is empty for other credentials. */
     readonly keyHash: string,
-    /** The single sign-on settings that gave a user its roles. The identity becomes invalid when they change. */
+    /**
+     * For a single sign-on user, the settings from which the user's roles were derived. This identity becomes invalid
+     * when the server's single sign-on settings change.
+     */
     readonly ssoSettings?: object,
   ) {}
 
@@ -82,7 +85,7 @@ export class Identity {
   }
 }
 
-/** What a job token allows. See `job-tokens.ts`. */
+/** What a job token allows. A job token is a signed credential that gives a browser limited access to one job. */
 export interface JobToken {
   readonly jobId: string;
   readonly logs: boolean;
@@ -96,9 +99,9 @@ export class Principal {
   /** The prefix of the namespace's full queue names. It is empty in `default`, and `acme::` in `acme`. */
   readonly prefix: string;
   /**
-   * The names under which this caller's usage is counted in server-wide limits, such as the limit on open streams: one
-   * for its namespace and one for its credential. It is undefined for a caller without a credential, who is counted by
-   * IP address instead.
+   * Server-wide limits, such as the limit on open streams, count usage per namespace and per credential. These are the
+   * names of this caller's two counters. The field is undefined for a caller without a credential, whose usage is
+   * counted by IP address instead.
    */
   readonly limitNames: readonly string[] | undefined;
   /**
@@ -106,8 +109,8 @@ export class Principal {
    */
   readonly edition: number;
   /**
-   * The name that identifies this caller when Raft log capacity and slow request processing are shared fairly among
-   * clients. If it is undefined, the caller's IP address is used.
+   * The server shares some resources fairly among its clients, namely Raft log capacity and the time spent on slow
+   * requests. This name identifies the caller for that purpose. If it is undefined, the caller's IP address is used.
    */
   readonly client: string | undefined;
 
@@ -121,8 +124,8 @@ export class Principal {
   ) {
     const { credential, keyHash } = identity;
     this.edition = identity.edition;
-    // Job tokens get a separate client name, so that browsers cannot use up the fair share of the application that
-    // created the tokens.
+    // Requests with job tokens count as a separate client when server capacity is shared among clients. Otherwise
+    // browsers could use up the share of the application that created the tokens.
     this.client = token ? `tokens:${namespace} ${keyHash}` : clientOf(namespace, identity.name);
     if (credential === "key" || credential === "password" || credential === "sso")
       this.limitNames = [`namespace ${namespace}`, token ? `token ${token.jobId}` : `${credential} ${keyHash}`];
@@ -134,7 +137,7 @@ export class Principal {
     return this.identity.credential === undefined;
   }
 
-  /** The kind of the caller's credential, for records that say who created something. */
+  /** The kind of the caller's credential, such as `key` or `sso`. It is stored to record who created a resource. */
   get credentialKind(): string {
     return this.identity.credential ?? "none";
   }
@@ -172,8 +175,8 @@ export class Principal {
 }
 
 /**
- * An admin of `default` on a server with several shards. No single call can cover all namespaces there, so this admin
- * sees only the queues of `default`, and must select another namespace to work in it.
+ * Represents an admin of the whole server when the server has several shards. A single call cannot cover all shards, so
+ * this admin sees only the queues of the `default` namespace, and must explicitly select any other namespace.
  */
 export class ConfinedAdmin extends Principal {
   constructor({
@@ -195,8 +198,8 @@ export class ConfinedAdmin extends Principal {
 }
 
 /**
- * Restricts an admin who sees all namespaces to a `ConfinedAdmin`, who sees only `default`. Other callers are returned
- * unchanged. Use this on a server with several shards, where no single call can cover all namespaces.
+ * If `who` is an admin who sees all namespaces, returns a principal that sees only the `default` namespace. Other
+ * callers are returned unchanged. Use this on a server with several shards, where one call cannot cover all namespaces.
  */
 export function confined(who: Principal): Principal {
   return who.seesAll ? new ConfinedAdmin(who) : who;
@@ -229,17 +232,17 @@ export function withFrozenAccess(call: Call): Call {
 }
 
 /**
- * Represents the caller of a request that this node forwards to the leader. The leader authenticates the caller, so
- * this node keeps only the names under which it counts the caller's usage in its own limits.
+ * Represents the caller of a request that this node forwards to the leader. The leader authenticates the caller. This
+ * node only needs `limitNames`, to count the request against its own limits, such as the limit on open streams.
  */
 export class ForwardedCaller {
   constructor(readonly limitNames: readonly string[]) {}
 }
 
 /**
- * Returns a function that maps a caller to the names under which server-wide limits count its usage. These are its
- * namespace and its credential, or its network if it has no credential. A trusted proxy stands for many clients, so it
- * gets no names, and only the overall limit applies to it.
+ * Server-wide limits count usage in named counters. This returns a function that gives the counter names for a caller:
+ * its namespace and its credential, or its network address if it has no credential. A trusted proxy serves many
+ * clients, so it gets no counters of its own, and only the overall limit applies to it.
  */
 export function limitNames(trustedProxies: BlockList | undefined): ClientNames {
   let lastPeer: string | undefined;
@@ -257,7 +260,7 @@ export function limitNames(trustedProxies: BlockList | undefined): ClientNames {
   };
 }
 
-/** Reports whether a caller may know that a key exists. */
+/** Reports whether an API key is visible to the caller. */
 export function sees(who: Principal, key: Identity): boolean {
   return who.seesAll || (key.namespace === who.namespace && scopeWithin(key.queueScope, who.identity.queueScope));
 }

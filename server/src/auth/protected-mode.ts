@@ -13,7 +13,7 @@ type Headers = (name: string) => string | undefined;
  * was pointed at this machine (DNS rebinding), by their `Host` header.
  */
 export class ProtectedMode {
-  /** The last `Host` header that was accepted, which need not be checked again. */
+  /** Caches the last `Host` header that was accepted, so that the same value is not checked again. */
   private localHost: string | undefined;
 
   constructor(
@@ -22,7 +22,7 @@ export class ProtectedMode {
     private readonly origins: readonly string[],
   ) {}
 
-  /** Returns the error for a request from elsewhere, or undefined if the request is accepted. */
+  /** Returns an error if the request does not come from this machine, or undefined if the request is accepted. */
   refusal(header: Headers, peer: string): RpcError | undefined {
     const source = this.source(header, peer);
     if (source === undefined) return undefined;
@@ -32,7 +32,7 @@ export class ProtectedMode {
     );
   }
 
-  /** Describes what is wrong with a request's source, for the error message, or returns undefined if it is local. */
+  /** Explains why a request does not count as local, for use in the error message. Returns undefined if it is local. */
   private source(header: Headers, peer: string): string | undefined {
     if (!isLoopback(peer) && !this.isTrusted(peer)) return `comes from ${plainAddress(peer) || "an unknown address"}`;
     const forwarding = forwardingHeaders.find((name) => header(name) !== undefined);
@@ -70,8 +70,9 @@ const forwardingHeaders = [
 ] as const;
 
 /**
- * Reports whether a `Host` header can only mean the client's own machine. Browsers never use DNS for `localhost`.
- * `0.0.0.0` also reaches the machine, but is not accepted, because browsers do not send the page's origin to it.
+ * Reports whether a `Host` header can only refer to the client's own machine. `localhost` is safe, because browsers
+ * never resolve it through DNS. `0.0.0.0` also reaches the local machine but is rejected, because browsers do not tell
+ * that address which page sent the request.
  */
 function isLocalHost(host: string): boolean {
   const name = host

@@ -9,8 +9,8 @@ import { type ClientNames, SharedLimit } from "@corvo/transport";
 const waitsMax = 2048;
 
 /**
- * Limits how many token checks may wait for an identity provider's keys. The limits on connections and streams are not
- * enough, because a check holds its request until it ends, even if the caller has disconnected.
+ * Limits how many token verifications may wait for an identity provider's signing keys. The limits on connections and
+ * streams do not cover this, because a verification keeps its request in memory even after the caller disconnects.
  */
 export class ProviderWaits {
   readonly #limit: SharedLimit;

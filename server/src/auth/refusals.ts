@@ -23,8 +23,8 @@ export function restStatusOf(thrown: unknown): number {
 }
 
 /**
- * Returns the error that ends a call whose caller's permissions have changed. Clients retry it, and then have the new
- * permissions.
+ * Returns the error that ends a call whose caller's permissions have changed. Clients retry after this error, and the
+ * retry runs with the new permissions.
  */
 export function accessChanged(): RpcError {
   return rejected("OUTCOME_UNKNOWN", "Your permissions changed while the request was running. Retry the request.");
@@ -42,7 +42,10 @@ export function tokenExpiredDuringCall(): RpcError {
   );
 }
 
-/** Returns the error for a call on a node that has lost contact with the leader of shard 0, which stores the keys. */
+/**
+ * Returns the error for a call whose API key this node cannot confirm is still valid. That happens when the node has
+ * lost contact with the leader of shard 0, which stores the API keys.
+ */
 export function keysOutdated(): RpcError {
   return rejected("UNAVAILABLE", "This node cannot confirm that the credential is still valid. Try again.", {
     retryAfterMs: 500,
@@ -50,8 +53,8 @@ export function keysOutdated(): RpcError {
 }
 
 /**
- * Returns the error for an empty namespace header. A server admin's request without a namespace applies to all
- * namespaces, and an empty name must not have that effect by accident.
+ * Returns the error for an empty `X-Corvo-Namespace` header. The header is rejected instead of ignored, because an
+ * admin's request without a namespace applies to all namespaces, and that must not happen by accident.
  */
 export function emptyNamespace(): RpcError {
   return rejected(

@@ -10,8 +10,8 @@ export interface Grant {
 }
 
 /**
- * The permissions of a custom role. Everyone with the role shares this object, which caches its decision for each
- * method.
+ * The permissions of a custom role. All keys and users with the role share one instance, which caches for each method
+ * whether the role allows it.
  */
 export class CustomRole {
   private readonly known = new WeakMap<HttpAccess, boolean>();
@@ -38,7 +38,10 @@ export function isBuiltIn(role: string): boolean {
   return (builtInRoles as readonly string[]).includes(role);
 }
 
-/** Reports whether any of `roles` allows a method. `custom` has the permissions of those that are custom roles. */
+/**
+ * Reports whether any of the roles named in `roles` allows a method. `custom` holds the permissions of the custom roles
+ * in that list.
+ */
 export function allows(access: HttpAccess, roles: readonly string[], custom: readonly CustomRole[]): boolean {
   if (access.caller === Caller.anybody || access.caller === Caller.known) return true;
   if (access.parts !== undefined) return access.parts.some((part) => allows(part, roles, custom));

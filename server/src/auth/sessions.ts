@@ -21,7 +21,10 @@ const textMax = 3900;
 export interface Session {
   /** The ID consists of 16 random bytes in hexadecimal. */
   readonly id: string;
-  /** Who signed in: a key's hash, `passwordSubject`, or `ssoSubject` followed by the encoded user. */
+  /**
+   * Identifies who signed in. It is the hash of an API key, the constant `passwordSubject` for the admin password, or
+   * the prefix `ssoSubject` followed by an encoded single sign-on user.
+   */
   readonly subject: string;
   /**
    * A fingerprint of the user's credential, from `Sessions.markOf`. The session becomes invalid when the fingerprint
@@ -48,8 +51,8 @@ export class Sessions {
     private readonly sso: SingleSignOn,
     readonly nowMs: () => number,
     /**
-     * When the single sign-on flags and the admin password last changed, in Unix milliseconds. Users who signed in with
-     * either of them before it changed must sign in again.
+     * When the single sign-on flags and the admin password last changed, in Unix milliseconds. A change ends the
+     * existing sessions that were started with that sign-in method.
      */
     private readonly changes: { ssoSinceMs: number; passwordSinceMs: number },
     private readonly keys: SigningKeys,
@@ -72,9 +75,9 @@ export class Sessions {
   }
 
   /**
-   * Creates a session for a single sign-on user who has no session cookie, and returns undefined for other kinds of
-   * identity. The server does not store these users, so a job token that such a user creates must embed a session that
-   * holds the user's name and roles.
+   * Creates a session for a single sign-on user who has no session cookie, so that the user can create a job token. The
+   * server does not store single sign-on users, so the token must embed a session with the user's name and roles.
+   * Returns undefined for other kinds of identity.
    */
   implicit({ credential, keyHash, name, namespace, role, roles }: Identity): Session | undefined {
     if (credential !== "sso") return undefined;
@@ -108,8 +111,8 @@ export class Sessions {
   }
 
   /**
-   * Works like `find`, but also accepts a key that has expired. Such a key can be renewed, so signing out of its
-   * sessions must still work.
+   * Looks up a cookie's session like `find`, but also accepts a session whose API key has expired. Users must be able
+   * to sign out of such a session, because it would become usable again if the key's expiry were extended.
    */
   findAlsoExpired(text: string, wanted = ""): { session: Session; identity: Identity } | RpcError {
     const [, signed, id, expiresAt, subject, signature] =

@@ -11,9 +11,9 @@ import type { Directory } from "./key-directory.js";
 const fileName = "signing-key";
 
 /**
- * Signs sessions and derives generated API keys. The signing keys are not part of the replicated state, so someone who
- * reads a backup cannot forge a session or derive a key. A signature also depends on a secret that is in the replicated
- * state, so sessions become invalid when another cluster's backup is restored.
+ * Signs sessions, and derives the secrets of generated API keys. The signing keys are not stored in the replicated
+ * state, so someone who reads a backup cannot forge a session or derive an API key. Signatures also depend on a second
+ * secret, which is in the replicated state. Restoring another cluster's backup therefore ends all sessions.
  */
 export class SigningKeys {
   constructor(
@@ -30,17 +30,22 @@ export class SigningKeys {
     return this.accepted(text).at(-1)!;
   }
 
-  /** Derives a secret that every node can compute again. Unlike `sign`, it works before the first API key exists. */
+  /**
+   * Derives a secret from `text`, in such a way that every node can compute the same secret. Unlike `sign`, this needs
+   * no replicated state, so it works before the first API key exists.
+   */
   derive(text: string): Buffer {
     return this.allDerived(text).at(-1)!;
   }
 
-  /** Returns every secret that `derive` may return for this text on any node. */
+  /** Derives one secret from `text` for each signing key. During a key rotation, another node may have used any key. */
   allDerived(text: string): Buffer[] {
     return this.keys.map((key) => createHmac("sha256", key).update("corvo derived secret").update(text).digest());
   }
 
-  /** Returns every signature that `sign` may return for this text on any node. */
+  /**
+   * Returns one signature of `text` for each signing key. During a key rotation, another node may have used any key.
+   */
   accepted(text: string): Buffer[] {
     const ofState = this.directory.mac(text);
     return this.keys.map((key) => createHmac("sha256", key).update("corvo signing").update(ofState).digest());
@@ -48,9 +53,9 @@ export class SigningKeys {
 }
 
 /**
- * Returns the signing keys, newest first. These are the cluster keys if there are any. Otherwise the node keeps its own
- * key in a file, and replaces it if it is missing or damaged. A node with cluster keys deletes that file, so that its
- * old sessions can never become valid again.
+ * Returns the keys that sign sessions, newest first. If the node has cluster keys (`ofCluster`), they are used, and the
+ * node's own key file is deleted so that sessions signed with it can never become valid again. Otherwise the key is
+ * read from that file, or newly generated if the file is missing or damaged.
  */
 export async function signingKeysOf(
   ofCluster: readonly Uint8Array[],

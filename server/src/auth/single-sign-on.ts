@@ -63,7 +63,10 @@ export class SingleSignOn {
     return this.current;
   }
 
-  /** A hash that changes whenever the settings change or are stored again. */
+  /**
+   * A fingerprint of the single sign-on settings. It changes whenever the settings change, and also when an admin saves
+   * the same settings again.
+   */
   get mark(): string {
     const { settings } = this;
     if (this.marked?.settings !== settings)
@@ -82,8 +85,8 @@ export class SingleSignOn {
   }
 
   /**
-   * Returns the user of a token that the provider has just issued. It returns an error if `settings`, under which the
-   * token was requested, have changed since.
+   * Returns the user for a token that the identity provider has just issued. `settings` are the single sign-on settings
+   * with which the token was requested. If they are no longer current, the result is an error.
    */
   userOf(token: VerifiedToken, settings: SsoSettings): SignedIn {
     return settings === this.settings && this.tokens !== undefined ? this.tokens.userOf(token) : changedConcurrently();
@@ -110,8 +113,8 @@ export class SingleSignOn {
     const person = settings.samlHeaders ? this.behindProxy(header, peer) : undefined;
     if (person === undefined) return undefined;
     if ("roles" in person) return { person, expiresAtMs: 0, settings };
-    // The SAML headers were rejected. If the request also has a credential, that counts as a guess, because a valid API
-    // key would have been accepted and so the response reveals whether the key is valid.
+    // The SAML headers were rejected. If the request also has an API key, the request counts as an attempt to guess a
+    // key. A valid key would have been accepted, so this error tells the caller that the key is wrong.
     return { refusal: person, isGuess: credentialOf(header) !== "" };
   }
 
@@ -126,8 +129,8 @@ export class SingleSignOn {
   }
 
   /**
-   * Returns the user that a trusted SAML proxy names. The proxy adds its headers to all of a browser's requests, so
-   * they are ignored on requests from other websites, as cookies are.
+   * Returns the user that a trusted SAML proxy has identified in the request's headers. These headers are ignored on
+   * requests from other websites, because the proxy adds them to every request from the browser, much like cookies.
    */
   private behindProxy(header: Headers, peer: string): SsoUser | RpcError | undefined {
     const { trustedProxies } = this.options;

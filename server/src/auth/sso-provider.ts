@@ -10,11 +10,11 @@ import { clockSkewMs } from "./sso-token-users.js";
 const timeoutSeconds = 5;
 /** The provider's discovery document is fetched again after this time. */
 const metadataMs = 3_600_000;
-/** How long a user may take to sign in. */
+/** How long a user may take to sign in at the identity provider, in seconds. */
 const signInSeconds = 600;
 /**
- * The maximum number of sign-ins that may wait for the provider. Anyone can start one, and each holds a request and
- * possibly a connection.
+ * The maximum number of sign-ins that may wait for the identity provider at once. The limit is needed because anyone
+ * can start a sign-in, and each sign-in keeps a request and possibly a connection open.
  */
 const waitingMax = 128;
 
@@ -86,7 +86,10 @@ export class Provider {
     });
   }
 
-  /** Runs a request to the provider within the limit on waiting sign-ins, and converts its errors. */
+  /**
+   * Runs a request to the identity provider, and converts its errors to RPC errors. It fails if too many sign-ins are
+   * already waiting for the provider.
+   */
   private async callProvider<T>(client: string, request: () => Promise<T>): Promise<T> {
     if (!this.waiting.add([client], 1))
       throw rejected("OVERLOADED", "Too many sign-ins are waiting for the identity provider. Try again shortly.", {
@@ -146,8 +149,8 @@ function missingKeys(issuer: string): never {
 }
 
 /**
- * Throws the error for a failed sign-in. It distinguishes a rejection, such as for a used code, from a provider that
- * does not respond.
+ * Throws the RPC error for a failed sign-in. The error depends on whether the identity provider rejected the sign-in,
+ * for example because the authorization code was already used, or did not respond at all.
  */
 function throwRefusal(cause: unknown): never {
   if (cause instanceof RpcError) throw cause;
@@ -163,7 +166,9 @@ function throwRefusal(cause: unknown): never {
   });
 }
 
-/** Returns an error's message with those of its causes, where openid-client puts the actual reason. */
+/**
+ * Joins an error's message with the messages of its nested causes, because openid-client puts the actual reason there.
+ */
 function reasonOf({ message, cause }: Error): string {
   return cause instanceof Error ? `${message}: ${reasonOf(cause)}` : message;
 }

@@ -14,7 +14,7 @@ export type SignedIn =
       readonly person: SsoUser;
       /** When the token expires, in Unix milliseconds, or 0 if it never does. */
       readonly expiresAtMs: number;
-      /** The settings that gave the user their roles. */
+      /** The single sign-on settings from which the user's roles were derived. */
       readonly settings: SsoSettings;
     }
   | {
@@ -28,9 +28,15 @@ export type SignedIn =
 
 /** The tolerated difference between the provider's clock and the server's. */
 export const clockSkewMs = 60_000;
-/** A valid token is verified again after this time, because the provider may have withdrawn its signing key. */
+/**
+ * How long a valid token is cached, in milliseconds. It is then verified again, because the identity provider may have
+ * withdrawn its signing key.
+ */
 const knownMs = 300_000;
-/** A rejected token is verified again after this time, because clocks, keys and settings can change. */
+/**
+ * How long the rejection of a token is cached, in milliseconds. The token is then verified again, because a change of
+ * the clock, the signing keys or the settings can make it valid.
+ */
 const rejectedMs = 10_000;
 const tokensMax = 10_000;
 
@@ -54,7 +60,7 @@ export class TokenUsers {
     return this.loaded;
   }
 
-  /** Returns a token's user, or the reason why it is rejected. A returned promise never rejects. */
+  /** Returns a token's user, or the reason why the token is rejected. If the result is a promise, it never rejects. */
   find(token: string, peer: string): SignedIn | Promise<SignedIn> {
     if (token.length > keyBytesMax)
       return {

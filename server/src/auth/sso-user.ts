@@ -21,15 +21,17 @@ export interface SsoUser {
  * message if the token gives no access.
  */
 export function userOf({ issuer, subject, claims }: VerifiedToken, settings: SsoSettings): SsoUser {
-  // Some providers send this claim as a string.
+  // Some identity providers send `email_verified` as a string instead of a boolean.
   const isUnverified = claims.email_verified === false || claims.email_verified === "false";
   const name = [isUnverified ? "" : claims.email, claims.preferred_username, subject]
     .filter((one): one is string => typeof one === "string" && one !== "")[0]
     .slice(0, 255);
-  // A claim with a generic name such as `role` may be meant for another application, so it counts only if a flag names it.
+  // Only Corvo's own claims and the claims named in the settings are read. A claim with a generic name, such as `role`,
+  // may be meant for another application.
   const namespaceClaims = ["corvo_namespace", settings.namespaceClaim].filter((claim) => claim !== "");
   const roleClaims = ["corvo_role", settings.roleClaim].filter((claim) => claim !== "");
-  // Treating a malformed claim as absent would give the user the namespace `default`, or the roles of their groups.
+  // A malformed claim is rejected instead of ignored. Ignoring it could give the user unintended access, by falling
+  // back to the namespace `default` or to the roles of the user's groups.
   for (const claim of [...namespaceClaims, ...roleClaims])
     if (claims[claim] === "" || typeof (claims[claim] ?? "") !== "string")
       throw new Error(
@@ -65,7 +67,10 @@ function textsIn(value: unknown): string[] {
   return [value].flat().filter((one): one is string => typeof one === "string" && one !== "");
 }
 
-/** Returns the groups in a claim. The name can also be a dotted path, because Keycloak nests its roles. */
+/**
+ * Returns the groups that a token lists in the claim named `claim`. That name can also be a dotted path to a nested
+ * value, because Keycloak nests its roles.
+ */
 function groupsIn(claims: VerifiedToken["claims"], claim: string): string[] {
   // An unverified email address gives no roles, because some providers let users enter any address.
   if (claim === "email" && claims.email_verified !== true) return [];
@@ -107,11 +112,11 @@ export function samlUser(header: (name: string) => string | undefined): SsoUser 
 const strongest = ["admin", "operator", "app", "worker", "readonly"];
 
 /**
- * Returns the namespace whose roles apply to a user's call. For an admin of `default`, this is always `default`. Other
- * users get the namespace `wanted` if they have a role there.
+ * Chooses the namespace whose roles apply to a single sign-on user's call. An admin of `default` always gets `default`.
+ * Any other user gets the requested namespace `wanted` if they have a role there.
  *
- * Otherwise they get their first namespace in alphabetical order, with `default` last. That way, an operator who gives
- * another tenant's user a role in `default` cannot cause that user's jobs to be enqueued in `default`.
+ * Otherwise the user gets the alphabetically first namespace in which they have a role. `default` is the last choice,
+ * so that giving a tenant's user an extra role in `default` does not redirect that user's jobs to `default`.
  */
 export function namespaceOf({ roles }: SsoUser, wanted: string): string {
   const isOverAll = roles[defaultNamespace]?.includes("admin") === true;

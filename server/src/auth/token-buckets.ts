@@ -14,7 +14,7 @@ export interface Limits {
 export class Bucket {
   private tokens = Number.POSITIVE_INFINITY;
   private sinceMs = 0;
-  /** When the bucket will be full again. */
+  /** The time at which the bucket will be full again, in milliseconds. */
   fullAtMs = 0;
 
   /**

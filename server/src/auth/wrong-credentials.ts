@@ -8,15 +8,15 @@ import { Bucket, rateLimited } from "./token-buckets.js";
 /** How many different wrong credentials a client may send in a burst, and how many per second after that. */
 export const guesses = { burst: 20, rps: 10 / 60 };
 /**
- * The limit for all wrong credentials, including repeated ones. It is higher than `guesses`, so that a few workers with
- * a deleted key do not block others at the same address.
+ * The rate limit for all wrong credentials from a client, including repeats of the same credential. It is higher than
+ * `guesses`, so that a few workers that keep sending a deleted key do not get their whole IP address blocked.
  */
 const tries = { burst: 300, rps: 20 };
 const blockMsMin = 60_000;
 const blockMsMax = 15 * 60_000;
 /** The maximum number of clients that are tracked. The one that has been inactive for longest is forgotten first. */
 const clientsMax = 20_000;
-/** A client's history is forgotten when it has sent no wrong credential for this long. */
+/** A client's failed attempts are forgotten once it has sent no wrong credential for this many milliseconds. */
 const forgetMs = 60 * 60_000;
 
 /** What is known about one client's wrong credentials and blocks. */
@@ -31,15 +31,15 @@ class Client {
 }
 
 /**
- * Blocks clients that guess credentials. A blocked client is rejected even with a correct credential, because it could
- * otherwise keep guessing. Each block lasts twice as long as the previous one, up to a maximum. `Guard.check` exempts
- * generated keys.
+ * Temporarily blocks clients that try to guess credentials. A blocked client is rejected even with a correct
+ * credential, because it could otherwise keep guessing. Each block lasts twice as long as the previous block, up to a
+ * maximum. `Guard.check` still accepts server-generated API keys from a blocked client.
  */
 export class WrongCredentials {
   private readonly clients = new Map<string, Client>();
   /**
-   * The time at which the longest-lasting block on any client expires, in milliseconds. It is usually 0, which means
-   * that no client is blocked.
+   * The time by which all blocks will have expired, in milliseconds. It is usually 0, which means that no client is
+   * blocked.
    */
   private lastBlockEndsMs = 0;
 

@@ -20,7 +20,8 @@ export async function* completeBackup(
     yield Buffer.from("],\n");
     let first = true;
     for await (const piece of jobs) {
-      yield first ? piece.subarray(1) : piece; // without its opening brace
+      // The export's opening brace is dropped, because its fields continue the JSON object that is already open.
+      yield first ? piece.subarray(1) : piece;
       first = false;
     }
   } finally {

@@ -6,8 +6,8 @@ import type { AdminShared } from "./shared.js";
 export interface BackupDeps extends NodeDeps, Pick<RpcDeps, "guard" | "open" | "readTurns" | "nowMs"> {
   readonly admin: AdminShared;
   /**
-   * Restarts the server with the restored data. New connections wait for the new server, so send the response when this
-   * resolves.
+   * Restarts the server with the restored data. Send the response to the restore request once this resolves. New
+   * connections wait until the restarted server is ready.
    */
   restored(): Promise<void>;
 }

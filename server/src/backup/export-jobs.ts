@@ -96,7 +96,8 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
     let isComplete = false;
     let unread = archiveStart;
     for (let round = 0; round < roundsMax && !isComplete; round++) {
-      // Jobs that finished before this point have already created their follow-up jobs, so this round will see those.
+      // `end` is the current end of the archive of finished jobs. The jobs before it have already created their
+      // follow-up jobs, so this round of the export will find those follow-up jobs.
       const end = reads.archiveEnd;
       isComplete = true;
       for (let row: number | undefined = 0; row !== undefined; ) {
@@ -156,9 +157,9 @@ const isBefore = (a: ArchivePlace, b: ArchivePlace): boolean => (a.segment - b.s
 const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.parentId !== "" || job.batchId !== "";
 
 /**
- * Yields the finished jobs in the archive from position `start` onward, skipping those in `seen` and adding the rest to
- * `seen`. If a job was retried after it was archived, its record is outdated. The function then yields the unfinished
- * job instead, or makes another pass to find the job's newer record.
+ * Yields the finished jobs in the archive from position `start` onward. It skips the jobs in `seen`, and adds each
+ * yielded job to `seen`. An archived record is outdated if the job was retried afterwards. In that case, the job is
+ * yielded in its current unfinished state or, if it has finished again, from its newer record in the archive.
  */
 async function* archivedJobs(
   shard: Shard,
@@ -202,8 +203,8 @@ function jobText(job: JobRecord, reads: JobReads): string {
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
   const lineage = job.lineage && reads.exportLineage(job.lineage);
   const workflow = reads.exportWorkflow(job)?.workflow;
-  // If the job is held because it waits for the answer to a question, that hold is not exported as a hold reason. The
-  // question is exported with the workflow, which holds the job again after the import.
+  // A job is held while its workflow waits for the answer to a question. That hold is not exported separately, because
+  // the exported workflow contains the question and puts the job on hold again after an import.
   const hold = job.holds.find(({ kind }) => kind !== HoldKind.QUESTION || workflow === undefined);
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,

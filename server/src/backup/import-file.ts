@@ -10,14 +10,15 @@ import { invalidJson, JsonCursor, openBrace, openBracket, type RpcError, rejecte
 const shortBytesMax = 2 + 255 * 6;
 
 /**
- * Creates a JSON cursor whose size limit is that of a whole `chain_config`. A `chain_config` is stored exactly as the
- * client wrote it, so a single field name or run of white space can be that long.
+ * Creates a JSON cursor that accepts a field name or a run of white space as long as the size limit of `chain_config`.
+ * An export can contain one that long, because `chain_config` is stored exactly as the client wrote it.
  */
 const cursorOn = (text: Buffer): JsonCursor => new JsonCursor(text, limits.chainBytesMax);
 
 /**
- * A value in a JSON export that has been located but not parsed. Each embedded document, such as a payload, is
- * validated separately, so it may nest as deeply as in a request. Errors name the value's place in the file.
+ * A value in a JSON export that has been located but not parsed yet. Errors give the value's location in the file. The
+ * nesting limit applies separately to each embedded document, such as a payload, so the export's own structure does not
+ * count against that limit.
  */
 export class FileValue {
   private constructor(
@@ -37,7 +38,7 @@ export class FileValue {
     return new FileValue(cursor.text, start, cursor.at - start, field, turn);
   }
 
-  /** Scans a whole file, and returns its top-level fields that have one of these names. */
+  /** Scans a whole file, and returns the top-level fields whose names are in `names`. */
   static async ofFile(text: Buffer, names: ReadonlySet<string>, turn: Turn): Promise<JsonFields> {
     const cursor = cursorOn(text);
     const found = await FileValue.fieldsAt(cursor, "", names, turn);
@@ -67,7 +68,7 @@ export class FileValue {
     return this.bytes === 4 && this.text.toString() === "null";
   }
 
-  /** Reads the fields of an object that have one of these names. */
+  /** Reads this value as an object, and returns the fields whose names are in `names`. */
   fields(names: ReadonlySet<string>): Promise<JsonFields> {
     if (this.text[0] !== openBrace) throw this.wrong("must be an object");
     return FileValue.fieldsAt(cursorOn(this.text), this.field, names, this.turn);

@@ -33,12 +33,12 @@ import { FileValue, invalid, type JsonFields } from "./import-file.js";
 import { ImportPlan } from "./import-plan.js";
 import { ImportRequests, ImportWarnings, type JobRequest, payloadLimits } from "./import-request.js";
 
-/** These two constants limit the number and the size of the jobs in one log entry. */
+/** These two constants limit the number and the total size of the imported jobs that go into one Raft log entry. */
 const batchJobsMax = 500;
 const batchBytesMax = 1024 * 1024;
 /**
- * Limits the total number of dependencies and chain steps in one log entry. The byte limit alone is not enough, because
- * each of them can take only a few bytes in the file.
+ * Limits the total number of dependencies and chain steps in one Raft log entry. `batchBytesMax` does not limit their
+ * number enough, because a dependency or step can take only a few bytes in the imported file.
  */
 const batchPartsMax = 10_000;
 /**
@@ -174,7 +174,7 @@ function checkAccess(context: BackupDeps, caller: Caller, namespace: string): vo
     throw forbidden(`You only have access to the namespace ${who.namespace}.`);
 }
 
-/** Carries out an import plan in batches. `check` validates all of them, and `enqueue` then adds them. */
+/** Imports the planned jobs in batches. `check` first validates all batches, and `enqueue` then enqueues them. */
 class Import {
   constructor(
     private readonly context: BackupDeps,
@@ -212,8 +212,8 @@ class Import {
   }
 
   /**
-   * Applies the pauses, and then enqueues the jobs. The pauses come first, because a worker could otherwise fetch a job
-   * from a queue that should be paused.
+   * Pauses the queues that the file lists as paused, and then enqueues the jobs. The order matters, because a worker
+   * could otherwise fetch a job from a queue that should be paused.
    */
   async enqueue(pauses: AsyncIterable<Pause>, onEnqueued: () => void): Promise<Imported> {
     const error = await this.context.namespaces.place(this.namespace);
@@ -319,7 +319,8 @@ class Import {
       checkAccess(this.context, this.caller, this.namespace);
       return true;
     } catch {
-      return false; // The replica then rejects the command.
+      // The caller has lost access. Returning false makes the shard reject the pending command.
+      return false;
     }
   };
 }

@@ -10,7 +10,7 @@ import { type FileValue, invalid, type JsonFields } from "./import-file.js";
 import { childrenOf, findOmissions, type Omission, type Ties } from "./import-workflows.js";
 import { planBytesMax } from "./shared.js";
 
-/** The estimated memory that each kind of object in a plan takes, in bytes and without its strings. */
+/** Estimates how many bytes of memory each kind of object in an import plan uses, not counting its strings. */
 const bytesOf = { job: 320, name: 64, chain: 192, sequence: 176, ties: 400 };
 const onExitStep = -1;
 /**
@@ -45,7 +45,7 @@ export class FileJob {
   private constructor(
     readonly value: FileValue,
     readonly fields: JsonFields,
-    /** The fields of `chain_config`. */
+    /** The fields of the job's `chain_config` object, if it has one. */
     readonly config: JsonFields | undefined,
   ) {
     this.state = fields.string("state") || "pending";
@@ -132,15 +132,15 @@ async function idsIn(list: FileValue | undefined): Promise<string[]> {
 }
 
 /**
- * The plan's record of an imported job that refers to other jobs, is referred to by another job, or belongs to a
- * sequence.
+ * What the import plan tracks for a job that is related to other jobs, for example as a parent, as a dependency, or as
+ * part of a sequence that must run in order.
  */
 interface Related {
   readonly value: FileValue;
   readonly names: readonly string[];
   /**
-   * Determines when the job is enqueued. Jobs are enqueued level by level, starting at 0, so that a job knows the new
-   * IDs of the jobs that it refers to. The level is -1 until it has been computed.
+   * Determines when the job is enqueued. The import enqueues all jobs of level 0 first, then level 1, and so on. A job
+   * has a higher level than the jobs that it refers to, because it needs their new IDs. -1 means not yet computed.
    */
   level: number;
   newId?: string;
@@ -153,18 +153,21 @@ interface Related {
 }
 
 /**
- * The jobs of one sequence, which must run in order. To preserve that order, each job is assigned an import `level`
- * that is at least as high as the level of the job before it.
+ * A group of jobs that must run in order. The import enqueues jobs in ascending order of `level`, so each job in a
+ * sequence gets a level that is at least as high as that of the job before it.
  */
 interface Sequence {
   readonly jobs: Related[];
-  /** How many of `jobs`, counted from the start, have been assigned their import `level`. */
+  /**
+   * The first `planned` entries of `jobs` have already been assigned a `level`, which determines when they are
+   * enqueued.
+   */
   planned: number;
 }
 
 /**
- * Returns the job whose import `level` must be computed next in order to reach `one`. If `one` is in a sequence, that
- * is the sequence's first job without a level. Otherwise it is `one` itself.
+ * The jobs of a sequence must be assigned their `level` in order. If the job `one` is in a sequence, this returns the
+ * sequence's first job that has no level yet. Otherwise it returns `one` itself.
  */
 const nextToPlan = (one: Related): Related => one.sequence?.jobs[one.sequence.planned] ?? one;
 
@@ -180,8 +183,8 @@ export class ImportPlan {
    */
   private readonly named = new Map<string, Related | "completed" | "absent">();
   /**
-   * The job with the highest step number in each chain, keyed by the chain's ID in the file. That job may be one that
-   * the import skips.
+   * Maps each chain's ID in the file to the job that is furthest along in that chain, even if the import skips that
+   * job.
    */
   private readonly newest = new Map<string, { step: number; field: string }>();
   private readonly sequences = new Map<string, Sequence>();
@@ -244,8 +247,8 @@ export class ImportPlan {
       return "skipped";
     const isChild = fields.string("parent_step") !== "";
     const hasWorkflow = fields.given("workflow") !== undefined;
-    // A job that has steps, or that was started by a parent's step, is skipped if the file lacks its workflow. Without
-    // the record of those steps, the new job would repeat work that has already taken effect.
+    // A job that has run workflow steps, or that a parent's step started, is skipped if the file lacks its workflow
+    // data. Without the record of completed steps, the new job would repeat work that has already taken effect.
     if ((isChild || fields.int32("step_count")) && !hasWorkflow) return "steps";
     // A workflow that is being cancelled is skipped. The imported job would not know about the cancellation, and would
     // continue its work instead of undoing it.
@@ -301,8 +304,8 @@ export class ImportPlan {
   }
 
   /**
-   * Reports whether a job was started by a workflow step of a parent that ended up not being enqueued. If so, the job
-   * is marked as not enqueued too, so that its own children are also skipped.
+   * Reports whether a job is a workflow's child whose parent the import did not enqueue. If so, it also records that
+   * the child is not enqueued, so that the child's own children are skipped too.
    */
   lostParent(job: FileJob): boolean {
     const parent = this.named.get(job.fields.string("parent_id"));
@@ -334,9 +337,9 @@ export class ImportPlan {
   }
 
   /**
-   * Looks up the job that `job` refers to by the old ID `id`. If that job is imported before `job`, the result has its
-   * `newId`, which is undefined until it has been enqueued. The result is `later` if that job cannot be enqueued before
-   * `job`, and `completed` or `absent` if it is not imported.
+   * Looks up a job that `job` refers to, such as a dependency, by its ID in the file. If the other job is imported
+   * before `job`, the result is an object whose `newId` is set once that job has been enqueued. The result is `later`
+   * if the other job cannot be enqueued before `job`, and `completed` or `absent` if the other job is not imported.
    */
   find(job: FileJob, id: string): { readonly newId?: string } | "completed" | "absent" | "later" {
     const other = this.named.get(id) ?? "absent";
@@ -429,7 +432,8 @@ export class ImportPlan {
     const path: { one: Related; next: number; level: number }[] = [];
     const onPath = new Set<Related>();
     const visit = (one: Related): void => {
-      // A job can have the same level as the previous job in its sequence, because it does not need that job's new ID.
+      // `level` starts at the level of the previous job in the sequence, and not one higher. The two jobs can be
+      // enqueued together, because this job does not need the previous job's new ID.
       path.push({ one, next: 0, level: one.sequence?.jobs[one.sequence.planned - 1]?.level ?? 0 });
       onPath.add(one);
     };

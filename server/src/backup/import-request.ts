@@ -21,8 +21,8 @@ const agentFields = new Set(["max_iterations", "max_cost_usd", "iteration_timeou
  */
 const optionBytesMax = 6 * limits.webhookUrlBytesMax;
 /**
- * The size limit for `hold_reason` in the file, in bytes. It fits the longest question that a held job can ask, even if
- * every character is escaped.
+ * The size limit for `hold_reason` in the imported file, in bytes. The reason can be a question that the job's workflow
+ * has asked, so the limit fits the longest valid question, even if every character is escaped.
  */
 const holdReasonBytesMax = 32 * 1024;
 const interruptedReason =
@@ -33,8 +33,8 @@ const sharedLimitReason =
 const placeholderId = formatJobId(1, 1);
 
 /**
- * Returns the limits for an imported payload. They are higher than usual, because a chain adds the previous step's
- * result or escaped error to the payload, which also nests it one level deeper.
+ * Returns the size and depth limits for an imported payload. They are higher than for a normal enqueue, because the
+ * payload of a chain's job also contains the previous step's result or error, and is nested one level deeper.
  */
 export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number; payloadDepthMax: number } {
   const addedBytesMax = Math.max(limits.resultBytesMax, 6 * limits.errorBytesMax) + 1024;
@@ -135,8 +135,8 @@ export class ImportRequests {
   }
 
   /**
-   * Returns the IDs of a job's dependencies. Those that were already met are left out, unless they are imported and run
-   * again.
+   * Returns the IDs of the jobs that an imported job must wait for. A dependency that was already met is left out,
+   * unless that dependency is imported too and will therefore run again.
    */
   private async dependenciesOf(job: FileJob): Promise<string[]> {
     const unmet = await job.unmetDependencies();

@@ -4,7 +4,10 @@
 import type { ExportedWorkflow } from "@corvo/gen/corvo/internal/v1/export_pb.js";
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 
-/** Describes how a job in the imported file relates to other jobs: its parent, children, dependencies and sequence. */
+/**
+ * Describes how a job in the imported file relates to other jobs: its parent, its children, its dependencies, and the
+ * sequence in which it must run.
+ */
 export interface Ties {
   /** The job's location in the imported file, such as `jobs[7]`. */
   readonly field: string;
@@ -17,11 +20,14 @@ export interface Ties {
   readonly dependencies: readonly string[];
   readonly sequence: string | undefined;
   readonly position: number;
-  /** `filtered` means that the job is not in one of the chosen states, and `unfit` that it cannot be imported. */
+  /**
+   * Whether the job is imported. It is `filtered` if the job's state is not among those that the caller chose, and
+   * `unfit` if the job cannot be imported.
+   */
   readonly fate: "imported" | "filtered" | "unfit";
 }
 
-/** Why a job is left out. Each value is the name of a warning. */
+/** The reason why the import skips a job. Each value also identifies the warning that reports the reason. */
 export type Omission = "withoutChild" | "withoutParent" | "withoutEarlier" | "withoutDependency";
 
 export function childrenOf(workflow: ExportedWorkflow | undefined): Map<string, string> | undefined {
@@ -71,7 +77,8 @@ export function findOmissions(
     const parent = byId.get(job.parentId);
     if (parent?.children?.get(job.parentStep) === job.id) need(job, parent, "withoutParent");
     else if (job.parentStep !== "" && !job.isDetached) omit(job, "withoutParent");
-    // A dependency that the caller has filtered out may still exist on this server, so the job can wait for it.
+    // A job is skipped if one of its dependencies cannot be imported. A dependency that only the caller's state filter
+    // excluded does not count, because it may still exist on this server.
     for (const other of job.dependencies.map((id) => byId.get(id)))
       if (other !== undefined && other.fate !== "filtered") need(job, other, "withoutDependency");
     if (job.sequence === undefined) continue;

@@ -1,4 +1,5 @@
-// Each node keeps the time of the cluster's last backup in a file, so that a restart does not reset the alert on old backups.
+// Saves the time of the cluster's last backup in a file on each node, so that the alert for overdue backups still works
+// after a restart.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { NodeReports } from "../cluster/node-reports.js";

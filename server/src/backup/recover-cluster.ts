@@ -28,8 +28,9 @@ import { noteSource, readSource } from "./source-file.js";
 /** Describes the data that `recoverCluster` has recovered. */
 export interface RecoveredCluster extends Omit<RestoredBackup, "meta"> {
   /**
-   * The term and the index of the last log entry. Operators should recover the node with the highest term, and then the
-   * highest index. With several shards, these are the highest term and the sum of the indexes.
+   * The Raft term and index of this node's last log entry. With several shards, `term` is the highest term and `index`
+   * is the sum of the indexes. Operators should recover the node with the highest term, and use the index to break
+   * ties.
    */
   term: number;
   index: number;
@@ -63,8 +64,8 @@ export async function recoverCluster(
   { examine = false }: { examine?: boolean } = {},
 ): Promise<RecoveredCluster> {
   const root = resolve(dataDir);
-  // The folder of a single shard is rejected. The server's lock is on the whole data directory, and replaying one shard
-  // without the others would lose finished jobs.
+  // The path must be the whole data directory and not one shard's folder. The server locks only the whole directory,
+  // and recovering one shard without the others would lose finished jobs.
   if (/^shard-\d+$/.test(basename(root)))
     throw new RestoreRejected(
       `${root} is only one shard of a data directory. Use the whole directory: ${dirname(root)}`,
@@ -110,7 +111,10 @@ function assertNoPendingData(root: string): void {
     );
 }
 
-/** Replays the logs of all shards, and writes their states to a new data directory like a restored backup. */
+/**
+ * Replays the Raft log of each shard, and writes the resulting states to a new data directory in the same way as a
+ * restore from a backup.
+ */
 async function copyStates(
   root: string,
   dirs: readonly string[],
@@ -183,7 +187,10 @@ async function replayed(stores: Storage, shards: number): Promise<Engine> {
   return opened.replica.engine;
 }
 
-/** Presents an engine's state and its archive as the content of a backup. */
+/**
+ * Wraps an engine's state and its archive of finished jobs as a `BackupContent`, so that they can be restored like a
+ * backup.
+ */
 function contentOf({ identity, archive }: Storage, engine: Engine): BackupContent {
   async function* steps(): AsyncGenerator<BackupStep> {
     const cut = engine.cut();

@@ -17,7 +17,7 @@ import { asRefusal, IncomingBackup } from "./restore.js";
  */
 const jsonBytesMax = 64 * 1024 * 1024;
 
-/** Extracts the bytes of an archive from the next part of an upload. */
+/** Takes the next chunk of an uploaded body, and yields the bytes of the backup archive that the chunk contains. */
 type ReadArchive = (part: Buffer) => Iterable<Uint8Array>;
 
 /**
@@ -116,8 +116,8 @@ const parameters: Record<Content, readonly string[]> = {
 };
 
 /**
- * Parses the query parameters of a restore. It rejects any that would have no effect, because the caller may have meant
- * them to limit what is changed.
+ * Parses the query parameters of a restore request. A parameter that would have no effect is rejected instead of
+ * ignored, because the caller may be relying on it to limit what the restore changes.
  */
 export class RestoreQuery {
   readonly validateOnly: boolean;
@@ -149,7 +149,10 @@ export class RestoreQuery {
   }
 }
 
-/** Rejects unknown, repeated and empty query parameters, because the caller may have meant them as a restriction. */
+/**
+ * Rejects unknown, repeated and empty query parameters. Ignoring a mistyped filter, for example, could make the request
+ * affect more data than the caller intended.
+ */
 export function checkParameters(query: URLSearchParams, known: readonly string[]): void {
   for (const [name, value] of query) {
     if (!known.includes(name))
@@ -164,7 +167,7 @@ export function checkParameters(query: URLSearchParams, known: readonly string[]
   }
 }
 
-/** As on other routes, `validate_only` without a value is true. */
+/** Reports whether the request is a dry run. As on other routes, `validate_only` without a value counts as true. */
 export function isDryRun(query: URLSearchParams): boolean {
   return ["", "true"].includes(query.get("validate_only") ?? "false");
 }

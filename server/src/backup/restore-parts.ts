@@ -24,7 +24,10 @@ export interface RestoreRequest {
   logBackend?: "segments" | "level";
   /** The number of shards that the restored server will have. It defaults to the number of shards in the backup. */
   shards?: number;
-  /** New fencing tokens in all shards are higher than this. By default, it is derived from the current time. */
+  /**
+   * All fencing tokens that the restored server issues are higher than this value. By default, it is derived from the
+   * current time.
+   */
   fenceFloor?: number;
   warnings?: RestoreWarnings;
 }
@@ -69,7 +72,7 @@ async function holdingsOf(part: BackupContent, cluster: string | undefined): Pro
   return engine.holdings;
 }
 
-/** Reads a backup to its end, without writing anything. */
+/** Verifies a backup by reading all of it, and returns a summary of its content. Nothing is written to disk. */
 export async function examine(file: BackupFile, request: RestoreRequest = {}): Promise<RestoredBackup> {
   const found: RestoredBackup[] = [];
   const parts = await partsOfBackup(file);

@@ -15,7 +15,7 @@ const authenticationOffWarning =
 export class RestoreWarnings {
   private keys = new Map<string, string>();
   private hadKeys = false;
-  /** The warnings that are not about keys. They are kept in a set, because a backup can be read more than once. */
+  /** All warnings except those about API keys. A set prevents duplicates when the backup is read more than once. */
   private readonly others = new Set<string>();
 
   /**
@@ -31,7 +31,7 @@ export class RestoreWarnings {
     this.others.add(warning);
   }
 
-  /** Wraps a part of a backup, so that its content is inspected while it is read. */
+  /** Wraps one shard's part of a backup, so that this class can collect warnings while that part is being read. */
   watch(part: BackupContent): BackupContent {
     const shard = part.place?.shard ?? 0;
     const accept = (what: string): void =>

@@ -1,5 +1,5 @@
-// Restores a backup, either into a running server or into an empty directory. A running server builds the new data
-// beside the old, and swaps the two at its next start in steps that survive a crash.
+// Restores a backup, either into a running server or into an empty directory. A running server builds the new data in a
+// staging folder, and replaces the old data with it at the next start. The replacement is crash-safe.
 
 import { createReadStream, existsSync } from "node:fs";
 import { type FileHandle, mkdir, mkdtemp, open, readdir, rename, rm, writeFile } from "node:fs/promises";
@@ -127,8 +127,8 @@ export class IncomingBackup {
       });
       await Promise.all(shards.map(({ replica }) => replica.close(restarting)));
       try {
-        // The server kept handling requests during the upload, so it may have gained peers or issued more fencing
-        // tokens. Both are checked now that the replicas accept no more commands.
+        // The server kept handling requests during the upload, so other nodes may have joined it, or it may have issued
+        // more fencing tokens. Both conditions are checked again now that the shards have stopped accepting commands.
         assertAlone(context);
         if (lastFenceOf(context) > fenceFloor)
           throw rejected(
@@ -170,7 +170,8 @@ export class IncomingBackup {
   async end(): Promise<void> {
     if (this.ended) return;
     this.ended = true;
-    // Every file that matters has been synced already. An error while closing this one must not block later restores.
+    // An error from closing the uploaded file is ignored, so that it cannot block later restores. Nothing is lost,
+    // because the restored data has already been synced to disk.
     await this.file.close().catch(() => {});
     if (existsSync(join(this.dir, "ready"))) return;
     await rm(this.dir, { recursive: true, force: true }).finally(this.leave);
@@ -193,8 +194,8 @@ const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`
 /** Throws if a restore would use the space that the running server needs for its log. */
 async function assertRoom({ options, shards }: BackupDeps, bytes: number): Promise<void> {
   const { freeBytes } = await diskSpace(resolve(options.dataDir));
-  // Each restored shard needs disk space for its open log segment, its spare segments and its archive reserve, while
-  // the running server still has its own.
+  // Besides its data, each restored shard needs disk space for its open log segment, its spare log segments and the
+  // space reserved for its archive. The running server does not release any space until it has been replaced.
   const needed = bytes + shards.length * (4 * options.logSegmentBytes + options.archiveReserveBytes);
   if (shards.some(({ isDiskFull }) => isDiskFull) || freeBytes < needed)
     throw noRoom(`: ${mebibytes(freeBytes)} are free, and ${mebibytes(needed)} are needed`);
@@ -255,14 +256,15 @@ export async function fillDirectory<T>(dataDir: string, fill: Fill<T>): Promise<
 }
 
 /**
- * Fills an existing directory in place. It is not replaced, because it may be a mount point or a link, and must keep
- * its owner and mode.
+ * Writes the data into an existing directory. The directory itself is not replaced, because it may be a mount point or
+ * a symbolic link, and it must keep its owner and mode.
  */
 async function fillInside<T>(target: string, fill: Fill<T>): Promise<T> {
   const dir = join(target, staging);
   const unlock = await lockForRestore(target);
   try {
-    await assertEmpty(target); // A server may have run there in the meantime.
+    // The directory is checked again, because a server may have written to it before the lock was acquired.
+    await assertEmpty(target);
     await rm(dir, { recursive: true, force: true });
     await mkdir(dir);
     try {
@@ -270,14 +272,15 @@ async function fillInside<T>(target: string, fill: Fill<T>): Promise<T> {
       await writeSynced(join(dir, "ready"));
       return found;
     } finally {
-      await applyPendingRestore(target, { info: () => {} }); // This deletes the data unless it is ready.
+      // This moves the restored data into place if it was marked as ready, and otherwise deletes it.
+      await applyPendingRestore(target, { info: () => {} });
     }
   } finally {
     unlock();
   }
 }
 
-/** Throws unless a directory is empty. Files from a restore that was killed before it was ready do not count. */
+/** Throws unless a directory is empty. Files left by a restore that was killed before it completed are ignored. */
 async function assertEmpty(directory: string): Promise<void> {
   if (!existsSync(directory)) return;
   const names = (await readdir(directory)).filter((name) => ![lockFile, lostAndFound, "artifacts"].includes(name));

@@ -1,6 +1,9 @@
 // A compact set of job sequence numbers, with which an export remembers the jobs that it has written.
 
-/** V8 stores an integer of this many bits without allocating memory. */
+/**
+ * The number of bits that are used in each word of the bitmap. V8 stores integers of this size without allocating
+ * memory.
+ */
 const wordBits = 30;
 
 /**

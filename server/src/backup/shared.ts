@@ -12,7 +12,10 @@ export const planBytesMax = 80 * 1024 * 1024;
 export class AdminShared {
   readonly backup = new OneAtATime("BACKUP_RUNNING", "a backup");
   readonly restore = new OneAtATime("RESTORE_RUNNING", "a restore");
-  /** Limits the memory of all import plans together. One API key can use a third of it. */
+  /**
+   * Limits the total memory that running imports use to track the relations between jobs. One API key can use a third
+   * of this budget.
+   */
   readonly plans: Budget;
 
   constructor(namesOf: ClientNames) {

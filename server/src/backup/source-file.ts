@@ -16,9 +16,9 @@ interface Source {
 }
 
 /**
- * Writes `source.json`, which records the cluster and log position that the data came from. If the directory being
- * recovered still had such a file, pass its content as `earlier`. That content is then kept, because the cluster in
- * between never started its own timeline in the backup.
+ * Writes `source.json`, which records the cluster and log position that the data came from. If the recovered directory
+ * already had such a file, pass its content as `earlier`, and it is written unchanged. The older record still applies,
+ * because that directory's cluster never started its own history in the continuous backup.
  */
 export function noteSource(root: string, shards: readonly RestoredBackup[], earlier?: Source): Promise<void> {
   const ends = shards.map(({ meta: { index, term } }) => ({ index, term }));

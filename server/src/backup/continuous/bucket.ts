@@ -19,9 +19,9 @@ const threadBytesMin = 256 * 1024;
 export class Bucket {
   readonly url: string;
   /**
-   * Whether requests are retried for up to a minute after a temporary failure. Restores and uploads of base backups use
-   * this, because a single failed request would make them start over. Other requests fail quickly, so that an outage is
-   * reported.
+   * Whether requests are retried for up to a minute after a temporary failure. This is turned on for restores and for
+   * uploads of full backups, because one failed request would make them start over. Other requests fail quickly, so
+   * that an outage is reported promptly.
    */
   isPatient = false;
   private readonly store: ObjectStore;
@@ -65,7 +65,10 @@ export class Bucket {
     return this.request(() => this.store.put(path, object, ifAbsent), isPatient);
   }
 
-  /** Writes an object that may be large. This takes over the whole buffer of `content`, so do not use it afterwards. */
+  /**
+   * Writes an object that may be large. The underlying buffer of `content` may be transferred to another thread, so the
+   * caller must not use that buffer afterwards.
+   */
   async putLarge(path: string, content: Uint8Array, { isPatient = false } = {}): Promise<void> {
     const { thread } = this;
     if (content.length >= threadBytesMin && !this.closing.signal.aborted && thread?.prepare())
@@ -122,8 +125,8 @@ export class Bucket {
   }
 
   /**
-   * Reports whether the store supports conditional writes (`ifAbsent`). Without them, two servers could both claim the
-   * same timeline number in the backup.
+   * Reports whether the store supports conditional writes (`ifAbsent`). They are needed to keep two servers from both
+   * taking the same timeline number, which identifies one cluster's history in the bucket.
    */
   async hasConditionalWrites(): Promise<boolean> {
     const write = () => this.putJson("write-test", {}, true);

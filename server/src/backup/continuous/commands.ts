@@ -16,8 +16,8 @@ export interface BackupPeriod extends Period {
   clusterId: string;
   shards: number;
   /**
-   * How this restorable period ends: `gap` if a gap in the backup follows it, `stopped` if its server shut down
-   * cleanly, and `open` if the server may still be extending it.
+   * How this restorable period ends. It is `gap` if the backup is missing data after the period, `stopped` if the
+   * server shut down cleanly, and `open` if the server may still be uploading.
    */
   end: "gap" | "stopped" | "open";
 }
@@ -44,13 +44,13 @@ export interface BucketRestore extends Omit<TimelineRestore, "nowMs"> {
   timeline?: number;
   /** If this cluster ID is set, a backup of any other cluster is rejected. */
   cluster?: string;
-  /** Stops the download, so that the restore fails and cleans up. */
+  /** Aborting this signal stops the download. The restore then fails and deletes what it has written. */
   signal?: AbortSignal;
 }
 
 /**
- * Restores a continuous backup. If it throws `BackupError`, `RestoreRejected` or `OtherVersion`, it leaves no data
- * behind.
+ * Restores a continuous backup. If the restore fails with `BackupError`, `RestoreRejected` or `OtherVersion`, it leaves
+ * no partial data behind.
  */
 export async function restoreFromBucket(options: BucketOptions, request: BucketRestore): Promise<RestoredTimeline> {
   const bucket = new Bucket(options, systemClock);

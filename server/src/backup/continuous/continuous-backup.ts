@@ -30,7 +30,10 @@ import {
 } from "./timelines.js";
 import { Uploader, upkeepPauses } from "./uploader.js";
 
-/** How long a standalone server that already has data waits for the bucket at startup, before it starts anyway. */
+/**
+ * How long a standalone server waits at startup for the backup bucket to respond, in milliseconds. After that, a server
+ * that already has data starts without the response.
+ */
 const startMsMax = 5000;
 /**
  * How long a shutdown waits for the final upload. A cluster node waits less, because the remaining nodes usually upload
@@ -55,8 +58,8 @@ export class ContinuousBackup implements BackgroundWork {
   private readonly upkeep: Task;
   private claim: Claim | undefined;
   /**
-   * Whether this is a standalone server that started with an empty data directory and is still uploading the first base
-   * backup of each shard.
+   * True while a standalone server that started with an empty data directory is uploading the first base backup (a full
+   * copy) of each shard.
    */
   private isStarting = false;
   /**
@@ -199,8 +202,8 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   /**
-   * Resolves to the claim, the record that assigns a timeline in the bucket to this cluster. The claim is first checked
-   * against the bucket, unless that was done recently.
+   * Resolves to this cluster's claim, which is the record that reserves a timeline (a section of the bucket) for the
+   * cluster's backup. It first checks that the claim is still valid, unless that was checked recently.
    */
   private async currentClaim(): Promise<Claim> {
     this.claiming.poll();
@@ -242,8 +245,8 @@ export class ContinuousBackup implements BackgroundWork {
       });
     }
     await forgetSource(this.node.options.dataDir);
-    // A failed test write is ignored, because the bucket may be full. This method must still return the claim, which is
-    // needed to delete expired objects and free space.
+    // The test for conditional writes can fail because the bucket is full. That failure is ignored, because the server
+    // needs this method's result in order to delete expired objects and free space.
     if (!(await bucket.hasConditionalWrites().catch(() => true)))
       log.warn("the backup's bucket ignores conditional writes, so --restore-if-empty cannot restore from it");
     log.info("continuous backup is on", { url: bucket.url, timeline: claim.number });
@@ -255,7 +258,7 @@ export class ContinuousBackup implements BackgroundWork {
     return this.freeze(new BackupError(why, "this server rejects writes, so stop it"), "Send requests to that server.");
   }
 
-  /** Rejects all further writes. `advice` tells clients what to do. */
+  /** Makes the server read-only, so that it rejects all further writes. `advice` tells clients what to do instead. */
   private freeze(error: BackupError, advice: string): BackupError {
     const refusal = refuse("READ_ONLY", `This server is read-only, because ${error.message}. ${advice}`);
     for (const { replica } of this.node.shards) replica.freeze(refusal);
@@ -290,8 +293,8 @@ export class ContinuousBackup implements BackgroundWork {
     try {
       if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.retentionMs);
     } finally {
-      // Unlike other objects, the timeline's claim record never expires. It is rewritten here so that it uses the
-      // current encryption key after a key rotation.
+      // The claim record, which reserves this cluster's timeline in the bucket, never expires. It is rewritten
+      // regularly, so that it is encrypted with the new key after a key rotation.
       const claim = await this.currentClaim();
       if (this.uploaders[0].log.error === undefined) await this.bucket.putJson(claimPath(claim.number), claim);
     }

@@ -42,7 +42,8 @@ export async function prepareEmptyDirectory(
         `run corvo restore ${bucket.url} --data-dir ${options.dataDir}, or add --restore-if-empty on a single server; to start without that data, give --backup-url a new prefix`,
       );
     };
-    // If there is a backup but `--restore-if-empty` is not set, this throws before the wait for the previous server.
+    // If there is a backup but `--restore-if-empty` is not set, this throws right away. Otherwise the error would come
+    // only after the wait below for the previous server to stop.
     await needsRestore(found);
     if (!(await bucket.hasConditionalWrites()) && backup.restoresIfEmpty)
       throw new BackupError(
@@ -61,8 +62,8 @@ export async function prepareEmptyDirectory(
 }
 
 /**
- * Reports whether a directory has data. Empty folders and files without jobs do not count, because a failed start can
- * leave them behind.
+ * Reports whether a directory contains a node's data. Empty folders and unrelated files do not count, because a failed
+ * start can leave them behind.
  */
 async function hasData(directory: string): Promise<boolean> {
   for (const name of await readdir(directory)) {
@@ -99,8 +100,8 @@ async function whenAbandoned(
 }
 
 /**
- * Restores the latest state, and claims the next timeline number for this server. Resolves to false, and discards the
- * restored data, if another server wrote to the bucket during the restore.
+ * Restores the latest state from the bucket, and reserves a new timeline in which this server continues the backup. If
+ * another server wrote to the bucket during the restore, it discards the restored data and resolves to false.
  */
 async function takeOver(
   bucket: Bucket,
@@ -140,6 +141,7 @@ async function takeOver(
     return true;
   } finally {
     stopReporting();
-    await applyPendingRestore(dataDir, log); // This deletes a restore that is not ready.
+    // This moves the restored data into place if it was marked as ready, and otherwise deletes it.
+    await applyPendingRestore(dataDir, log);
   }
 }

@@ -1,6 +1,8 @@
-// The errors of continuous backup. Their messages are written for operators.
+// Defines the errors that continuous backup throws. Their messages are written for operators.
 
-/** An error that prevents a backup, a restore or a start. `hint` tells the operator what to do about it. */
+/**
+ * An error that prevents a backup, a restore or the server's startup. `hint` tells the operator what to do about it.
+ */
 export class BackupError extends Error {
   override name = "BackupError";
 

@@ -1,5 +1,5 @@
-// Keeps a backup's objects as files in a folder. The folder itself is never created, because a volume that is not mounted
-// must not look like an empty backup.
+// Stores a backup's objects as files in a folder. The folder must already exist. Creating it would make an unmounted
+// volume look like an empty backup.
 import { randomUUID } from "node:crypto";
 import { link, mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
@@ -14,8 +14,8 @@ const hangs = "the folder has not responded for two minutes";
 const hasCode = (cause: unknown, code: string): boolean => (cause as NodeJS.ErrnoException).code === code;
 
 /**
- * Creates a hard link, which fails if the file exists. On a file system without hard links it replaces the file, like a
- * bucket that ignores conditional writes.
+ * Creates a hard link at `to`, and fails if that file already exists. On a file system without hard links, it
+ * overwrites `to` instead, so conditional writes are not enforced there.
  */
 const linkIfSupported = (from: string, to: string): Promise<void> =>
   link(from, to).catch((cause) => {

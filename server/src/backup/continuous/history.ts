@@ -29,12 +29,11 @@ export interface Moment {
  * it.
  */
 export interface Base extends Moment {
-  /** The ID consists of the time at which the upload began, a dot, and random digits. */
+  /** The base backup's ID, which consists of the time at which its upload began, a dot, and random digits. */
   id: string;
   parts: number;
   /**
-   * The number of ranges in the archive of finished jobs that were damaged on the server's disk, and that are therefore
-   * missing from this base backup.
+   * How many ranges of finished jobs are missing from this base backup, because they were damaged on the server's disk.
    */
   damaged: number;
 }
@@ -53,7 +52,7 @@ export interface LogContent {
   entries: LoggedEntry[];
   /** The version of Corvo that uploaded the entries. `putLog` sets it. */
   writtenBy?: string;
-  /** The digest of the entry that precedes these entries, if it was known. */
+  /** The digest of the log entry just before this object's first entry, if the uploader knew it. */
   previous?: string;
   /**
    * Describes the Raft term of the last entry. A node uses it to check that the upload matches its own log, even after
@@ -80,7 +79,10 @@ export interface Status extends Moment {
   span?: TermSpan;
   /** Whether a standalone server wrote this status at shutdown, after it had uploaded all of its changes. */
   isStopped: boolean;
-  /** The newest base backup. `logBytes` is the size of the log that has been uploaded since then. */
+  /**
+   * The newest base backup (a full copy of the shard). `logBytes` counts the bytes of Raft log uploaded since that
+   * backup.
+   */
   base?: Base;
   logBytes: number;
 }
@@ -95,7 +97,10 @@ export const sortable = (index: number): string => String(index).padStart(16, "0
 
 export const digestOf = ({ term, type, data }: LoggedEntry): string => `${term}-${type}-${hash("sha256", data)}`;
 
-/** A log object has a line of JSON, and then for each entry its term (8 bytes), type (4), length (4) and data. */
+/**
+ * The size of each entry's header in an uploaded log object, in bytes. The header holds the term (8 bytes), the type
+ * (4) and the data length (4). A log object consists of one line of JSON, followed by each entry's header and data.
+ */
 export const entryHeadBytes = 16;
 
 /** Names, lists and writes the objects that hold one shard's backup within one timeline. */
@@ -189,8 +194,8 @@ export class ShardHistory {
 }
 
 /**
- * Returns the latest point that can be reached from the given point by following the log objects, stopping at the first
- * missing entry.
+ * Follows the uploaded log forward from the given log index, and returns the last point before an entry is missing or
+ * the log ends.
  */
 export function endOfLog({ index, timeMs }: Moment, log: readonly LogObject[]): Moment {
   const end = { index, timeMs };
@@ -204,8 +209,8 @@ export function endOfLog({ index, timeMs }: Moment, log: readonly LogObject[]): 
 }
 
 /**
- * Reports whether an entry has commands, and thus a time. Membership changes and a new leader's empty entry have
- * neither.
+ * Reports whether a Raft log entry contains commands. Only such entries have a timestamp. Membership changes and a new
+ * leader's empty entry contain no commands.
  */
 export const hasCommands = ({ type, data }: LoggedEntry): boolean => type === 0 && data.length > 0;
 

@@ -34,7 +34,8 @@ export async function* download<T extends { path: string; bytes: number }>(
     for (; next < objects.length && running.length < downloadsMax && bytes < downloadBytesMax; next++) {
       bytes += objects[next].bytes;
       running.push(bucket.prefetch(objects[next].path));
-      running.at(-1)!.catch(() => {}); // The error is handled when it is that object's turn.
+      // This prevents an unhandled rejection. The error is handled later, when the download is awaited.
+      running.at(-1)!.catch(() => {});
     }
     bytes -= object.bytes;
     const content = running.shift()!.then((open) => open());
@@ -72,9 +73,9 @@ export class Replay {
   constructor(
     private readonly history: ShardHistory,
     base: Moment,
-    /** The objects to apply, ordered by their first entries and without a gap. */
+    /** The log objects to apply, sorted by their first log index. No entry may be missing between them. */
     private readonly objects: readonly LogObject[],
-    /** The replay stops before the first entry after this time. */
+    /** The target time in Unix milliseconds. The replay stops before the first log entry that is later than this. */
     private readonly atMs: number,
     /**
      * The log index that the replay must reach. The state at that index is already correct for the time `atMs`, so a
@@ -134,8 +135,8 @@ export class Replay {
   }
 
   /**
-   * Throws `ObjectDamaged` if this object conflicts with an earlier object, either about an entry that both contain or
-   * about the entry just before this object's first entry.
+   * Checks a log object against the objects that were already replayed, and throws `ObjectDamaged` if they conflict. It
+   * compares the entries that both objects contain, and the recorded digest of the entry before this object's first.
    */
   private compare({ path, first }: LogObject, { entries, previous }: LogContent, nextFirst: number): void {
     const check = (index: number, digest: string): void => {

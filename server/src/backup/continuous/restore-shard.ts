@@ -40,8 +40,8 @@ export class ShardRestore<Result> {
 
   async run(): Promise<Result> {
     const { history, atMs, baseIndexMax = Infinity } = this.options;
-    // The status object is read before the other objects are listed. A running server keeps uploading, so a status that
-    // was read later could refer to objects that the listings do not include.
+    // The status object, which records how far the backup reaches, must be read before the other objects are listed. A
+    // running server keeps uploading, so a status that was read later could refer to objects that the listings lack.
     const status = await history.status().catch((cause) => this.note(cause));
     const bases = await history.bases();
     // If the status object names a base backup that is not in the listing, its manifest has been lost. The base backup
@@ -52,9 +52,8 @@ export class ShardRestore<Result> {
     const needed = Math.max(earlier[0]?.index ?? 0, status && status.timeMs <= atMs ? status.index : 0);
     let failure: ObjectDamaged | undefined;
     let brokenIndex = 0;
-    // The base backups with the fewest damaged ranges are tried first. An older base backup can give a more complete
-    // result than a newer one, because the uploaded log still has the records that were later damaged on the server's
-    // disk.
+    // Base backups with the fewest damaged ranges are tried first, even if they are older. Replaying the log from an
+    // older base backup recreates the records that were damaged on the server's disk before the newer one was taken.
     for (const base of usable.toSorted((a, b) => a.damaged - b.damaged)) {
       if (base.index < brokenIndex) continue;
       const log = await history.log(base.index + 1);
@@ -112,8 +111,9 @@ export class ShardRestore<Result> {
     const { atMs, onWarning } = this.options;
     const end = endOfLog(base, log);
     const moments = [base, ...log].filter(({ index }) => index <= end.index);
-    // If an object ends exactly at the target time, the next object can still have entries from the same millisecond.
-    // The replay must therefore reach `enough`, but reads on up to `last`.
+    // `enough` is the first point at or after the target time, and the replay must reach it. `last` is the first point
+    // strictly after the target time. The replay reads on to `last`, because the next object can hold more entries from
+    // the target millisecond.
     const enough = moments.find(({ timeMs }) => timeMs >= atMs) ?? end;
     const last = moments.find(({ timeMs }) => timeMs > atMs) ?? end;
     if (log.some(({ first, timeMs }) => first > last.index && timeMs > 0 && timeMs < atMs))

@@ -1,4 +1,5 @@
-// Chooses the timeline for a restore, and restores all of its shards into a directory.
+// Chooses which timeline (one cluster's history in the bucket) to restore, and restores all of its shards into a
+// directory.
 import { randomBytes } from "node:crypto";
 import { fenceFloorAt, type Holdings } from "@corvo/engine";
 import { type BackupContent, backupFile, type RestoredBackup, restoreBackup } from "@corvo/replica";
@@ -13,7 +14,7 @@ import { ShardRestore } from "./restore-shard.js";
 import { hasBases, noBackup, overlap, periodsOf, type Timeline } from "./timelines.js";
 
 export interface TimelineRestore {
-  /** The moment to restore, in Unix milliseconds. By default, each shard gets its latest state. */
+  /** The point in time to restore, in Unix milliseconds. By default, the latest state of each shard is restored. */
   atMs?: number;
   /** The current time in Unix milliseconds. The restored server's fencing tokens start from a value derived from it. */
   nowMs: number;
@@ -26,7 +27,7 @@ export interface TimelineRestore {
 export interface RestoredTimeline extends RestoredBackup {
   timeline: number;
   shards: number;
-  /** The time up to which every shard has all of its changes, in Unix milliseconds. */
+  /** All changes up to this time, in Unix milliseconds, were restored in every shard. */
   timeMs: number;
   /** The ID of the new cluster. */
   clusterId: string;
@@ -35,8 +36,9 @@ export interface RestoredTimeline extends RestoredBackup {
 }
 
 /**
- * Chooses the timeline to restore: the timeline that covers `atMs` or, if `atMs` is not set, the newest timeline whose
- * server has accepted requests. Throws `BackupError` if no timeline fits, or if several do.
+ * Chooses which timeline (one cluster's history in the bucket) to restore. If `atMs` is set, it is the timeline that
+ * covers that time. Otherwise it is the newest timeline whose server has accepted requests. Throws `BackupError` if no
+ * timeline fits, or if several do.
  */
 export async function chooseTimeline(
   bucket: Bucket,
@@ -128,9 +130,9 @@ export async function restoreTimeline(
     damagedObjects.push(...restore.damage.map(({ message }) => message));
     timeMs = Math.min(timeMs, restore.timeMs);
   }
-  // Bucket requests must fail quickly again from here on. After the restore, `--restore-if-empty` checks that the
-  // previous server has written nothing new to the bucket. A bucket outage also blocks that server's writes, so a check
-  // that retried until the outage ended could wrongly conclude that the server had stopped, and take over its backup.
+  // Retries are turned off again, because of what `--restore-if-empty` does next: it checks that the previous server
+  // has written nothing new to the bucket. During a bucket outage, that server cannot write even if it is alive. A
+  // check that kept retrying until the outage ended could therefore wrongly conclude that the server had stopped.
   bucket.isPatient = false;
   if (shards > 1) await noteShards(root, shards);
   if (request.atMs === undefined) await noteSource(root, restored);
@@ -138,8 +140,8 @@ export async function restoreTimeline(
 }
 
 /**
- * Extends the error's hint with a time that the operator can restore instead. That is the latest time, no later than
- * `reachedMs`, that the backup covers for all shards.
+ * Adds a suggestion to the error's hint: a point in time that the operator can still restore. It is the latest time up
+ * to `reachedMs` that the backup covers for all shards.
  */
 async function withLatestTime(error: ObjectDamaged, timeline: Timeline, reachedMs: number): Promise<BackupError> {
   const period = (await periodsOf(timeline)).findLast(({ fromMs }) => fromMs <= reachedMs);

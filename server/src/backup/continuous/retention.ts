@@ -37,10 +37,10 @@ export async function pruneShard(history: ShardHistory, nowMs: number, retention
 }
 
 /**
- * Deletes expired objects from the timelines that precede `own`, this cluster's timeline. An earlier timeline is
- * deleted entirely once every shard of `own` has a complete base backup that is newer than that timeline's last write
- * and older than the retention period. Later timelines are never touched, because this server may have been started by
- * mistake on an outdated data directory.
+ * Deletes expired objects from earlier timelines, which hold the backups of clusters that this cluster has replaced.
+ * `own` is this cluster's timeline. An earlier timeline is deleted entirely once every shard of `own` has a complete
+ * base backup that is newer than the earlier timeline's last write and older than the retention period. Later timelines
+ * are never touched, because this server may have been started by mistake on an outdated data directory.
  */
 export async function pruneEarlier(
   own: Timeline,
@@ -54,9 +54,9 @@ export async function pruneEarlier(
   const bases = await Promise.all(own.shards.map(completeBases));
   for (const other of others) {
     const replacesOther = ({ timeMs }: Base): boolean => other.writtenMs <= timeMs && timeMs <= startMs;
-    // The other timeline is pruned only if its server is gone, because a running server prunes its own timeline. Unless
-    // that server shut down cleanly, it gets `silenceMs` after the start of our timeline to show that it is still
-    // writing.
+    // A running server deletes its own expired objects, so the other timeline is pruned only if its server has stopped.
+    // If that server did not shut down cleanly, it counts as stopped once our timeline is `silenceMs` old and the other
+    // server has written nothing since our timeline began.
     const hasEnded = !overlap(own, other) && (other.isStopped || nowMs >= own.claim.createdMs + silenceMs);
     if (bases.every((ofShard) => ofShard.some(replacesOther))) await deleteTimeline(other);
     else if (hasEnded) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);

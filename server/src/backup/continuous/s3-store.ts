@@ -57,7 +57,8 @@ export class S3Store implements ObjectStore {
     this.region = region;
     const amazon = `s3.${region}.amazonaws.com`;
     if (endpoint !== "") this.bucketUrl = `${endpoint.replace(/\/+$/, "")}/${bucket}`;
-    // A bucket name with dots goes into the path, because Amazon's certificate does not cover such a host name.
+    // If the bucket's name has dots, it goes into the URL's path instead of the host name, because Amazon's TLS
+    // certificate does not cover such host names.
     else this.bucketUrl = bucket.includes(".") ? `https://${amazon}/${bucket}` : `https://${bucket}.${amazon}`;
   }
 
@@ -67,7 +68,8 @@ export class S3Store implements ObjectStore {
     const headers = { "x-amz-content-sha256": digest, ...(ifAbsent && { "if-none-match": "*" }) };
     const request = { method: "PUT", url: this.urlOf(path), body, headers };
     if (await this.send(request, ifAbsent ? "PreconditionFailed" : undefined)) return true;
-    // The existing object may come from an earlier attempt whose response was lost.
+    // The object already exists, but an earlier attempt of ours may have written it and then lost the response. The
+    // write therefore counts as successful if the content is the same.
     const existing = await this.get(path);
     return existing !== undefined && Buffer.compare(existing, bytes) === 0;
   }
@@ -104,7 +106,10 @@ export class S3Store implements ObjectStore {
     return `${this.bucketUrl}/${this.prefix}${path}`;
   }
 
-  /** Resolves to the response's body, or to undefined if it has the error code `expected`. Retries temporary failures. */
+  /**
+   * Sends a request to S3, retrying after temporary failures, and resolves to the response body. If S3 responds with
+   * the error code `expected`, it resolves to undefined instead of failing.
+   */
   private async send(request: S3Request, expected?: string): Promise<Buffer | undefined> {
     for (let attempt = 1; ; attempt++) {
       const isLast = attempt === attemptsMax;
@@ -116,8 +121,8 @@ export class S3Store implements ObjectStore {
         if (status < 300) return body;
         const { "if-none-match": condition, ...headers } = request.headers ?? {};
         if (status === 501 && condition) return this.send({ ...request, headers });
-        // Only the error code is used. The rest of the body can quote the request's credentials, and a proxy's error
-        // page need not be XML.
+        // Only the error code is extracted from the body. The rest is not reported, because it can contain the
+        // request's credentials. The body is not parsed as XML, because it may be a proxy's error page.
         const code = /<Code>([\w.]+)<\/Code>/.exec(String(body))?.[1] ?? "";
         if (code === expected) return undefined;
         const isDenied = status === 403 || code === "ExpiredToken";

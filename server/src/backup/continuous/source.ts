@@ -1,6 +1,7 @@
-// Checks that a restored or recovered data directory is not missing changes that are in the backup. Such a directory is
-// meant to continue where an old cluster (its source) ended, so it records how much of that cluster's Raft log it
-// contains. If the bucket has later entries, the server must not start a new timeline, which would hide those entries.
+// Checks that a restored or recovered data directory has all the changes that are in the continuous backup. Such a
+// directory records which cluster it came from (its source), and how much of that cluster's Raft log it contains. If
+// the bucket has later entries from that cluster, the server must not start a new backup history, because later
+// restores would use the new history and miss those entries.
 import { join } from "node:path";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { ServerOptions } from "../../config/options.js";
@@ -38,7 +39,10 @@ export async function checkSourceAtStart(
   }
 }
 
-/** Throws `HistoryDiffers` if the timeline from which this data directory came has entries that the directory lacks. */
+/**
+ * Throws `HistoryDiffers` if this data directory came from an earlier cluster, and that cluster's backup has log
+ * entries that the directory lacks.
+ */
 export async function assertContinuesSource(root: string, timelines: readonly Timeline[]): Promise<void> {
   const source = await readSource(root);
   if (source === undefined) return;

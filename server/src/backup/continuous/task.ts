@@ -7,7 +7,7 @@ import type { Clock } from "@corvo/protocol";
  * yet passed. It also remembers the last run's error.
  */
 export class Task {
-  /** The current run. It never rejects. */
+  /** The promise of the run in progress, if there is one. The promise never rejects. */
   running: Promise<void> | undefined;
   /** Why the last run failed, if it did. */
   error: Error | undefined;

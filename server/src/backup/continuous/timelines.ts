@@ -1,18 +1,22 @@
-// A timeline is the history of one cluster ID. Every restore creates a new cluster ID, so a restored server never writes into
-// the history that it came from. A server claims the next number by creating `timelines/NUMBER` with a conditional write.
+// Manages the timelines in a backup bucket. A timeline holds the backup history of one cluster ID. Every restore
+// creates a new cluster ID, so a restored server never writes into the history that it was restored from. Timelines are
+// numbered, and a server claims the next number by creating `timelines/NUMBER` with a conditional write.
 import type { Bucket } from "./bucket.js";
 import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
 import { type Period, ShardHistory, type Status } from "./history.js";
 
-/** The content of `timelines/NUMBER`, which assigns a timeline to one cluster. */
+/**
+ * The record that reserves a timeline (a numbered backup history in the bucket) for one cluster. It is stored in the
+ * object `timelines/NUMBER`.
+ */
 export interface Claim {
   number: number;
   clusterId: string;
   shards: number;
   createdMs: number;
   /**
-   * Whether the server created this timeline through `--restore-if-empty`. Standalone servers on earlier timelines stop
-   * accepting writes when they see such a claim.
+   * Whether the server created this timeline by restoring the backup with `--restore-if-empty`. If so, it replaces the
+   * previous standalone server, which becomes read-only when it reads this record.
    */
   isTakeover: boolean;
   /**
@@ -21,8 +25,8 @@ export interface Claim {
    */
   isStarting: boolean;
   /**
-   * The time of each earlier timeline's last write (its `writtenMs`) as seen when this claim was made, keyed by
-   * timeline number. `overlap` uses it to detect later writes.
+   * Maps the number of each earlier timeline to the time of its last write, as of when this timeline was created.
+   * `overlap` uses these times to detect that an earlier server kept writing afterwards.
    */
   earlier: Record<number, number>;
   /**
@@ -55,7 +59,7 @@ export const claimPath = (number: number): string => `timelines/${padded(number)
 export const historyOf = (bucket: Bucket, { number, clusterId }: Claim, shard: number): ShardHistory =>
   new ShardHistory(bucket, `${padded(number)}-${clusterId}`, shard);
 
-/** Returns the numbers of the timelines that have an object in one of the folders, in ascending order. */
+/** Lists the numbers of all timelines, in ascending order. The numbers are taken from the object names in `folders`. */
 export async function timelineNumbers(bucket: Bucket, folders = ["status", "timelines"]): Promise<number[]> {
   const numbers = new Set<number>();
   for (const folder of folders)
@@ -73,8 +77,8 @@ export async function readTimeline(bucket: Bucket, number: number): Promise<Time
 }
 
 /**
- * Reads all timelines, oldest first. Throws if a timeline has status objects but no claim object, so that a damaged
- * timeline is never silently overlooked.
+ * Reads all timelines from the bucket, oldest first. Throws if a timeline has status objects but its `timelines/NUMBER`
+ * record is missing, so that a damaged timeline is never silently overlooked.
  */
 export async function readTimelines(bucket: Bucket): Promise<Timeline[]> {
   return Promise.all((await timelineNumbers(bucket)).map((number) => readTimeline(bucket, number)));
@@ -95,8 +99,9 @@ export async function claimNext(
   const number = (last?.number ?? 0) + 1;
   const earlier = Object.fromEntries(known.map(({ claim, writtenMs }) => [claim.number, writtenMs]));
   await bucket.putJson(claimPath(number), { ...own, number, earlier, formerClusterIds }, true);
-  // The claim is read back to see who won. The conditional write's result is not enough, because it also fails if
-  // another node of this cluster wrote the claim first, or if it was retried after a lost response.
+  // The record is read back to see which cluster got the timeline number. A failed conditional write does not prove
+  // that another cluster got it: another node of this cluster may have written first, or our own write may have been
+  // retried after a lost response.
   const winner = await bucket.getJson<Claim>(claimPath(number));
   return winner.clusterId === own.clusterId ? winner : undefined;
 }
@@ -118,8 +123,8 @@ export async function hasBases({ shards, statuses }: Timeline): Promise<boolean>
 }
 
 /**
- * Reports whether any timeline counts as a backup, either because every shard has a base backup, or because its server
- * finished starting and may have accepted writes.
+ * Reports whether the bucket holds a backup. That is the case if, in any timeline, every shard has a base backup, or
+ * the server finished starting and so may have accepted writes.
  */
 export async function hasBackup(timelines: readonly Timeline[]): Promise<boolean> {
   for (const one of timelines) if (!one.claim.isStarting || (await hasBases(one))) return true;

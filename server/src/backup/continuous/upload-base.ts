@@ -19,8 +19,8 @@ export async function uploadBase(
   let isComplete = false;
   try {
     let piece = await backup.next();
-    // The base backup is dated at the start of its snapshot, because it does not include entries that were applied
-    // while the snapshot was being written.
+    // The base backup's timestamp is the time at which its snapshot began, because the snapshot does not include
+    // entries that were applied while it was being written.
     base.timeMs = Math.max(startMs, shard.snapshotter.cutLogTimeMs);
     while (piece !== undefined) {
       const buffer = Buffer.allocUnsafeSlow(objectBytes);
@@ -39,7 +39,8 @@ export async function uploadBase(
     isComplete = true;
   } finally {
     await backup.close();
-    if (!isComplete) await discard(history, base).catch(() => {}); // Retention deletes what is left after a day.
+    // If this cleanup fails, the task that deletes expired objects removes the remaining parts after a day.
+    if (!isComplete) await discard(history, base).catch(() => {});
   }
   return { base, omitsRepairable: backup.omitsRepairable() };
 }

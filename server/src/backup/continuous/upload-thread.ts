@@ -39,7 +39,10 @@ export class UploadThread {
     return this.isReady;
   }
 
-  /** Moves the buffer of `content` to the thread, which must be ready. If the thread crashes, its uploads fail. */
+  /**
+   * Uploads an object on the worker thread, and transfers the buffer of `content` to that thread. Call it only after
+   * `prepare` has returned true. The promise rejects if the thread crashes.
+   */
   put(path: string, content: Uint8Array, isPatient: boolean): Promise<void> {
     const request: UploadRequest = { id: this.nextId++, path, content, isPatient };
     this.worker!.postMessage(request, [content.buffer as ArrayBuffer]);
@@ -67,7 +70,8 @@ export class UploadThread {
         process.emitWarning(`The backup uploads on the main thread, because its own has failed: ${why}`);
     });
     return worker.on("exit", () => {
-      if (!this.isReady) return; // Another start would fail in the same way.
+      // A thread that failed during startup is not restarted, because it would fail again in the same way.
+      if (!this.isReady) return;
       [this.worker, this.isReady] = [undefined, false];
       for (const { reject } of this.running.values()) reject(new Error(`the upload thread has ended: ${why}`));
     });

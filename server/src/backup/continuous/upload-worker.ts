@@ -18,6 +18,7 @@ parentPort!.on("message", async ({ id, path, content, isPatient }: UploadRequest
   parentPort!.postMessage(response);
 });
 
-// The first request loads the libraries and the credentials. If it fails, the uploads report why.
+// This request warms up the client by loading its libraries and credentials. A failure is ignored here, because the
+// uploads will report the same error.
 await bucket.list("timelines").catch(() => {});
 parentPort!.postMessage("ready");

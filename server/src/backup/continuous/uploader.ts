@@ -35,11 +35,11 @@ import { uploadBase } from "./upload-base.js";
 interface Position {
   readonly term: number;
   readonly history: ShardHistory;
-  /** The end of the uploaded log, and the digest of its last entry. */
+  /** The log index and time up to which the Raft log has been uploaded, and the digest of the last uploaded entry. */
   uploaded: Moment & { digest?: string };
   /**
-   * The latest point that can be restored. It stops advancing with `uploaded` while the backup is waiting for a new
-   * base backup.
+   * The latest point that can be restored. It normally follows `uploaded`, but stays behind while the backup is waiting
+   * for a new base backup.
    */
   restorable: Moment;
   /**
@@ -49,11 +49,11 @@ interface Position {
   needsBaseFrom?: number;
   base?: Base;
   /**
-   * The number of damaged archive ranges that this node knew of when it finished uploading `base`. It is undefined if
-   * the node found `base` in the bucket instead of uploading it.
+   * How many damaged ranges the archive of finished jobs had when this node finished uploading the base backup `base`.
+   * It is undefined if the node found `base` in the bucket instead of uploading it.
    */
   damageAtBase?: number;
-  /** The number of log bytes that have been uploaded since `base`. */
+  /** The bytes of Raft log that have been uploaded since the newest base backup. */
   logBytes: number;
 }
 
@@ -77,8 +77,9 @@ export interface UploaderDeps {
  */
 const clockSkewMsMax = 60_000;
 /**
- * When damaged records that are missing from a base backup have been repaired, a new base backup is uploaded, but only
- * once the old one is this many milliseconds old. The delay keeps a failing disk from causing constant uploads.
+ * A base backup omits records that are damaged on the server's disk. Once they have been repaired, a new base backup is
+ * uploaded, but not until the old one is this many milliseconds old. The delay keeps a failing disk from causing
+ * constant uploads.
  */
 const damagedBaseMs = 600_000;
 
@@ -93,13 +94,13 @@ export class Uploader {
   readonly base: Task;
   readonly upkeep: Task;
   private position: Position | undefined;
-  /** Everything that was applied before this time, in Unix milliseconds, can be restored. */
+  /** All changes that were applied before this time, in Unix milliseconds, can be restored from the backup. */
   private safeMs: number;
   /** The monotonic time at which the leader next writes the status object, or at which a follower next reads it. */
   private statusDueMs = 0;
   /**
-   * On a follower, the `writtenMs` of the latest status object, and the monotonic time at which the follower first saw
-   * that value. The follower uses them to notice that no leader is writing to the backup.
+   * A follower uses this to notice that no leader is updating the backup. It holds the timestamp of the latest status
+   * object in the bucket, and the monotonic time at which the follower first saw that timestamp.
    */
   private seen: { writtenMs?: number; sinceMs: number } | undefined;
   /**
@@ -152,12 +153,15 @@ export class Uploader {
     this.log.poll();
   }
 
-  /** Uploads the rest of the log at a shutdown, after the last request. Rejects if some changes cannot be restored. */
+  /**
+   * Uploads the rest of the Raft log during a shutdown, after the last request has been handled. Rejects if the backup
+   * still lacks some changes afterwards.
+   */
   async finish(): Promise<void> {
     const { replica, membership } = this.deps.shard;
     await replica.whenIdle();
     await this.log.running;
-    // A follower uploads too, because a cluster whose nodes all stop at once has no leader.
+    // At shutdown, followers upload too, because there may be no leader to do it if all nodes stop at once.
     const position = await this.locate();
     if (membership?.hasPeers) {
       if (!this.needsBase) await this.uploadLog(position, false);
@@ -209,12 +213,12 @@ export class Uploader {
     const { shard, options } = this.deps;
     const position = await this.locate();
     // Expired objects are deleted before uploading, because every upload fails if the bucket is full. The deletion is
-    // skipped while a required base backup is being uploaded, because it could mistake the parts of a very slow upload
-    // for leftovers.
+    // skipped while a required base backup is being uploaded, because the parts of a very slow upload could be mistaken
+    // for an abandoned upload and deleted.
     if (!this.needsBase || this.base.running === undefined) this.upkeep.poll();
     const { isStatusDue } = this;
-    // The upload is not postponed if the latest snapshot is ahead of the uploaded log. A request to erase data may be
-    // waiting to delete those log entries, which must be uploaded first.
+    // The upload must not be postponed if the shard's latest snapshot covers entries that have not been uploaded. The
+    // shard cannot delete those entries until they are uploaded, and a request to erase data may be waiting for that.
     const mayPostpone = !isStatusDue && (shard.snapshotter.latest?.index ?? 0) <= position.uploaded.index;
     await this.uploadLog(position, mayPostpone);
     if (isStatusDue) await this.writeStatus(position);
@@ -237,8 +241,8 @@ export class Uploader {
     if (this.position?.term === term) return this.position;
     const [status, bases] = await Promise.all([history.status().catch(ignoreDamage), history.bases()]);
     const base = bases.at(-1);
-    // The listing starts at the log index in the status object, which avoids listing up to a day of log objects since
-    // the last base backup.
+    // Only log objects from the status object's log index onward are listed. Starting at the last base backup instead
+    // could mean listing a whole day's objects.
     const start = (status?.base && status) ?? base ?? { index: 0, timeMs: 0 };
     const log = await history.log(start.index);
     const end = endOfLog(start, log);
@@ -274,10 +278,10 @@ export class Uploader {
   private assertHasApplied(span: TermSpan): void {
     const { raft, replica, membership } = this.deps.shard;
     const own = raft.summaryThrough(replica.engine.appliedIndex);
-    // If this node no longer remembers the Raft term in `span`, it cannot compare its log with the backup. That is
-    // accepted on a cluster node, which forgets its term history when it gets a copy of the leader's data. A standalone
-    // server only forgets terms after hundreds of starts without an upload. That happens when a supervisor keeps
-    // restarting it after `HistoryDiffers`, so the error must still be thrown.
+    // A node remembers only its recent Raft terms. If it has forgotten the term in `span`, it cannot compare its log
+    // with the backup. A cluster node passes the check in that case, because it forgets its terms whenever it copies
+    // the leader's data. A standalone server fails the check. It forgets a term only after hundreds of starts without
+    // an upload, which happens when a supervisor keeps restarting it after this very error.
     const isUnknown = own.hasForgotten(span) && !membership?.hasPeers;
     if (isUnknown || own.compare(span) !== "contains") throw new HistoryDiffers(span.lastIndex);
   }
@@ -323,7 +327,8 @@ export class Uploader {
     if (log.firstIndex > position.uploaded.index + 1)
       this.startOver(position, "the log was deleted before it was uploaded");
     const { appliedIndex, events } = shard.replica.engine;
-    // Only a leader uploads its state hash, because a follower may be stopping precisely because its state is wrong.
+    // The hash of the engine's state is uploaded so that a restore can verify its result. A follower omits the hash,
+    // because it may be shutting down precisely because its state is wrong.
     const stateHash = this.leads ? shard.replica.engine.stateHash : undefined;
     const [timeMs, lastEvent, from] = [this.nowMs(), events.lastSeq, position.uploaded.index + 1];
     let entries: LoggedEntry[] = [];
@@ -359,8 +364,8 @@ export class Uploader {
    * is complete up to then.
    */
   private async put(position: Position, content: LogContent, untilMs?: number): Promise<void> {
-    // The object's name takes its time from the log and not from the clock. Otherwise a leader that has been replaced
-    // without knowing it would claim to cover too long a period.
+    // The time in the object's name is taken from its log entries and not from the clock. Otherwise a deposed leader
+    // that has not noticed yet would claim that its outdated log is complete up to the current time.
     const timed = content.entries.findLast(hasCommands);
     const timeMs = timed ? this.reader.read(timed.data).logTimeMs : 0;
     const last = content.entries.at(-1)!;
@@ -408,8 +413,8 @@ export class Uploader {
     this.reach(position, position.uploaded);
     this.statusDueMs = 0;
     shard.log.info("uploaded a base for the continuous backup", { log_index: base.index, objects: base.parts });
-    // As with a backup file, a base backup does not update the time of the last backup if it lacks damaged records that
-    // may still be repaired.
+    // `onBase` updates the time of the last successful backup. It is skipped if this base backup omits damaged records
+    // that may still be repaired. Backup files follow the same rule.
     if (!omitsRepairable) await this.deps.onBase();
   }
 

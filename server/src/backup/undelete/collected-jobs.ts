@@ -66,8 +66,8 @@ export class CollectedJobs {
   }
 
   /**
-   * Adds a job with a provisional outcome. That outcome assumes that the backup's copy may be outdated, so an
-   * unfinished job would come back as held.
+   * Adds a job, along with a provisional result of undeleting it. That result assumes that the backup's copy of the job
+   * may be outdated, in which case an unfinished job is restored in the state `held`.
    */
   add(job: OfferedJob, shard: number): void {
     const { seq, namespace, queue, endedMs, deletedMs } = job;
@@ -145,7 +145,7 @@ export class CollectedJobs {
     const groups = this.sql(`
       SELECT namespace, queue, state, outcome, count(*) AS jobs, min(deletedMs) AS firstDeletedMs, max(deletedMs) AS lastDeletedMs
       FROM jobs GROUP BY 1, 2, 3, 4`).all();
-    // Most jobs have the same notes, and grouping those first saves a call of `kindOfNote` for each job.
+    // Jobs with identical notes are grouped first, so that `kindOfNote` runs once per group instead of once per job.
     const notes = this.sql(`
       WITH alike AS (SELECT notes, count(*) AS size, min(jobId) AS jobId FROM jobs WHERE notes <> '[]' GROUP BY notes)
       SELECT value AS note, sum(size) AS jobs, min(jobId) AS jobId FROM alike, json_each(notes) GROUP BY kindOfNote(value)`).all();

@@ -11,7 +11,7 @@ import { defaultNamespace } from "../../auth/principal.js";
 import type { Outcome } from "./collected-jobs.js";
 import type { ScratchArchive } from "./scratch-archive.js";
 
-/** Calls `UndeleteJobs` in a namespace. */
+/** Sends encoded copies of jobs to the `UndeleteJobs` method, which restores them in the given namespace. */
 export type SendCopies = (
   namespace: string,
   copies: Uint8Array[],
@@ -26,8 +26,8 @@ export function rehearsal(engine: Engine, archive: ScratchArchive, nowMs: number
     const command = { verb: Verb.UNDELETE, flags: 0, namespace, principal: "", requestHash: undefined, body };
     const facts = await finishedFacts(archive, engine.lookupsOfUndelete(body));
     const outcome = apply(engine, finishedCommand(command, undefined, facts), nowMs);
-    // `OVERLOADED` means that the engine has not yet freed the jobs of a cleared queue. Each log entry frees some of
-    // them, so reporting that no copies were handled makes the caller retry.
+    // `OVERLOADED` means that the engine is still freeing the jobs of a cleared queue, a few with each log entry.
+    // Returning `handled: 0` makes the caller send the copies again, until the engine has finished.
     if (isRefusal(outcome) && outcome.reason === "OVERLOADED") return { handled: 0, jobs: [], knownIndex };
     if (isRefusal(outcome)) throw new Error(`The rehearsal has failed. ${outcome.message}`);
     const response = fromBinary(UndeleteJobsResponseSchema, outcome);

@@ -17,7 +17,7 @@ function recordOf({ key, seq, bytes }: Row): ArchivedRecord {
   return { seq, bytes, place, isValue: false };
 }
 
-/** Stores the archive's records in a temporary SQLite table, by their place in the archive. */
+/** Stores archived jobs and their large values in a temporary SQLite table, keyed by their position in the archive. */
 export class ScratchArchive {
   private readonly job = new ArchivedJobReader();
   private readonly insert: Statement;
@@ -49,8 +49,8 @@ export class ScratchArchive {
   }
 
   /**
-   * Yields the records of one queue, given by its full name. It runs a separate query for each record, so that the
-   * caller can write to the database in between.
+   * Yields the archived records of one queue, given by its full name with the namespace. A separate query runs for each
+   * record, so that the caller can write to the database between records.
    */
   *recordsOf(queue: string): Iterable<ArchivedRecord> {
     this.db.exec("CREATE INDEX IF NOT EXISTS archive_queue ON archive(queue)");

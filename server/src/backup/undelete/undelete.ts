@@ -48,8 +48,9 @@ export interface UndeleteSelection {
   ids: readonly string[];
   states: readonly string[];
   /**
-   * The period in which the jobs were deleted. If it is not set, the jobs that existed at one point in the backup are
-   * selected instead. Their copies are then treated as outdated, because the jobs may have changed afterwards.
+   * Selects the jobs that were deleted during this period. If it is not set, the undelete selects the jobs that existed
+   * at one point in time instead. The backup's copies of those jobs then count as outdated, because the jobs may have
+   * changed after that point.
    */
   deleted?: { sinceMs: number; untilMs: number };
   /** If `deleted` is not set, selects the jobs that existed at this time. It applies only to a continuous backup. */
@@ -75,12 +76,15 @@ interface ReadOptions {
  */
 const uploadWaitMs = 2 * statusIntervalMs;
 
-/** One run of `corvo undelete`. `read` collects the jobs and previews their outcomes, and `send` brings them back. */
+/**
+ * One run of `corvo undelete`. `read` collects the deleted jobs from a backup and previews the result, and `send`
+ * restores them to the live server.
+ */
 export class Undelete {
   /** The chosen jobs. Until `send` has run, their outcomes are only a preview. */
   readonly jobs: CollectedJobs;
   readonly warnings = new Set<string>();
-  /** Whether the backup lacks the server's latest changes, and possibly some of the deletions. */
+  /** Whether the backup lacks the live server's latest changes. If so, recently deleted jobs may not be found. */
   isBehind = false;
   /**
    * The number of jobs that the server no longer has, but that were skipped because their retention period has expired.
@@ -138,8 +142,8 @@ export class Undelete {
   }
 
   /**
-   * Reports the progress of reading the backup, including the number of jobs found. One log entry can delete millions
-   * of jobs, and the count keeps rising while the percentage stands still.
+   * Reports the progress of reading the backup. The message includes the number of jobs found so far, because one log
+   * entry can delete millions of jobs, and the percentage does not move while that entry is processed.
    */
   private reportReading(share = this.readShare): void {
     this.readShare = share;
@@ -200,8 +204,8 @@ export class Undelete {
   }
 
   /**
-   * Returns the cluster's timeline in the backup. The deletion may have happened only a second ago, so this first waits
-   * up to `uploadWaitMs` for the backup to include the server's latest changes.
+   * Returns the part of the bucket that holds this cluster's history. The jobs may have been deleted only a second ago,
+   * so this first waits up to `uploadWaitMs` for the backup to include the live server's latest changes.
    */
   private async findTimeline(bucket: Bucket): Promise<Timeline> {
     const { selection, live } = this.options;
@@ -238,7 +242,8 @@ export class Undelete {
   private async readShard(base: BackupFile, shard: number, shards: number, replay?: BackupContent["replay"]) {
     const { selection, live, signal } = this.options;
     const archive = new ScratchArchive(this.db);
-    this.jobs.removeShard(shard); // An attempt with another base may have failed.
+    // This discards any jobs that an earlier, failed attempt collected from another base backup of this shard.
+    this.jobs.removeShard(shard);
     let isCollecting = selection.deleted !== undefined;
     const collector: JobCollector = {
       offer: (job) => isCollecting && this.offer(job, shard),
