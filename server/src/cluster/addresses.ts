@@ -28,8 +28,8 @@ export interface AddressesOptions {
 /** Resolves each node's current peer address, which can be newer than the address in the replicated state. */
 export class Addresses {
   /**
-   * The nodes whose address has changed, by Raft ID. The new address `to` is used only while the replicated state still
-   * has the old address `from`.
+   * The nodes whose address has changed, keyed by Raft ID. The new address (`to`) overrides the replicated state only
+   * while that state still has the old address (`from`).
    */
   private readonly moved = new Map<number, { from: string; to: string }>();
   readonly stop: () => void;
@@ -51,7 +51,7 @@ export class Addresses {
     const node = this.deps.nodes().find((one) => one.id === id);
     if (node === undefined || this.of(node) === address) return;
     this.moved.set(id, { from: node.peerAddress, to: address });
-    // The callback is deferred, because the connection that reported the address is still being set up.
+    // The `changed` callback is deferred, because the connection that reported the address is still being set up.
     setImmediate(this.deps.changed);
   }
 

@@ -45,9 +45,9 @@ export async function admit(
 }
 
 /**
- * Returns what a new node needs to know: the cluster's ID, the cluster key and the other nodes' addresses. The new node
- * needs the addresses right away, so that it can ask for a fresh copy if its data gets corrupted. This node's data
- * could get corrupted too, so it first saves the new node's address in its own cluster file.
+ * Returns what a new node needs to know: the cluster's ID, the cluster key and the other nodes' addresses. A node whose
+ * data gets corrupted needs the addresses of its peers to ask them for a fresh copy. That can happen to either node at
+ * any time, so this node first saves the new node's address in its own cluster file.
  */
 async function introduction({ nodes, fileStore, keyForNew }: Membership, added: NodeInfo): Promise<Introduction> {
   const all = nodes.all();
@@ -67,7 +67,7 @@ async function add(membership: Membership, node: NodeInfo): Promise<boolean> {
   return joined.added;
 }
 
-/** Adds a node that was started without `--join` and is waiting at its peer port. */
+/** Adds a node that was started without `--join` and is listening on its peer port until a leader adds it. */
 async function addWaiting(membership: Membership, nodeId: string, addr: string) {
   const response = { status: "ok", added: false, nodeId, addr };
   if (membership.nodes.all().some(({ name, peerAddress }) => name === nodeId && peerAddress === addr)) return response;
@@ -112,7 +112,8 @@ function assertShards(given: number, shards: number): void {
 }
 
 function assertFits({ shardCount, shard, member: node }: JoinClusterRequest, shards: number): void {
-  // A node that waits to be added reports its shard count later, in the handshake.
+  // The check is skipped if the request has neither a Raft ID nor a shard count. Such a request adds a node that is
+  // waiting for `corvo cluster add`, and that node reports its shard count later, when the leader connects to it.
   if (node !== 0n || shardCount !== 0) assertShards(shard === 0 ? shardCount || 1 : 0, shards);
   if (node > BigInt(Number.MAX_SAFE_INTEGER))
     throw joinError("The field `member` must be a node number of at most 2^53 - 1.");

@@ -18,14 +18,17 @@ const protocol = "corvo-adopt";
 const responseMsMax = 10_000;
 const lineCharsMax = 4096;
 /**
- * The TLS key for adding a node that has no cluster key yet. This key is public, so an attacker who can change packets
- * between the two nodes can read the real cluster key when the leader sends it. If all nodes are started with
- * `--cluster-key`, they use that key instead and never send it.
+ * The TLS key that encrypts the connection to a new node that has no cluster key yet. This key is public, so an
+ * attacker who can change packets between the two nodes can read the real cluster key when the leader sends it. To
+ * avoid that risk, start all nodes with `--cluster-key`. They then use that key for TLS and never send it.
  */
 const wellKnownKey = createHash("sha256").update("a corvo node without a cluster").digest();
 const keysOf = ({ cluster }: ServerOptions) => (cluster.keys.length > 0 ? cluster.keys : [wellKnownKey]);
 
-/** What a waiting node reports about itself. A missing `shards` means one shard. */
+/**
+ * The description that a node sends to the leader while it waits to be added. If `shards` is missing, the node has one
+ * shard.
+ */
 type WaitingNode = NodeInfo & { shards?: number };
 
 /** The first message that the leader sends to a waiting node, as one line of JSON. */
@@ -35,7 +38,9 @@ interface Greeting {
   peerProtocol: number;
 }
 
-/** Builds before the first release sent only the address. */
+/**
+ * Parses the leader's first message. Prerelease versions of Corvo sent only the address as plain text, instead of JSON.
+ */
 const parseGreeting = (text: string): Greeting =>
   text.startsWith("{") ? JSON.parse(text) : { peerAddress: text, peerProtocol: 1 };
 
@@ -58,7 +63,8 @@ export async function waitToBeAdded(
       try {
         const readLine = lineReader(socket);
         const { peerAddress, peerProtocol } = parseGreeting(await readLine());
-        // Nodes with different protocols must not share a cluster, because the older one stops when they connect.
+        // Reject a leader with a different protocol version. If this node joined anyway, whichever node has the older
+        // protocol would shut down when the two connect.
         if (peerProtocol !== formats.peerProtocol) {
           const rejection = `Node ${options.nodeId} runs Corvo ${corvoVersion} with cluster protocol ${formats.peerProtocol}, but the cluster uses protocol ${peerProtocol}. Start the node with the version that the cluster runs.`;
           log.warn("a cluster of another Corvo version tried to add this node", { error: rejection });
@@ -94,8 +100,9 @@ export async function waitToBeAdded(
 }
 
 /**
- * Runs the leader's side of the handshake that adds a waiting node. It connects to that node, calls `add` with the
- * node's description of itself, and sends the result of `add` back. Rejects with an explanation if the handshake fails.
+ * Runs the leader's side of the handshake that adds a waiting node. The leader connects to that node, reads the node's
+ * description, passes the description to `add`, and sends the result back. Rejects with an explanation if the handshake
+ * fails.
  */
 export async function adopt(
   address: string,

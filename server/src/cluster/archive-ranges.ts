@@ -45,7 +45,7 @@ export function fetchArchiveRange(
 
 export function serveArchiveRanges(http: PeerHttp, self: NodeIdentity, repair: OpenedReplica["repair"]): void {
   http.on(path, (stream, headers) => {
-    // Errors are ignored here, because the other node sees an incomplete response and asks again.
+    // Stream errors are ignored here, because the requesting node sees an incomplete response and retries.
     stream.on("error", () => {});
     const [, segment, offset, end] =
       /^(\d{1,10})\/(\d{1,10})\/(\d{1,10})$/.exec(String(headers[rangeHeader]))?.map(Number) ?? [];

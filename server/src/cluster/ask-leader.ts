@@ -19,8 +19,9 @@ const heldBytesMax = 64 * 1024;
 export type Outcome = LeaderResponse | "unsent" | "refused" | "lost" | "oversized";
 
 /**
- * Sends a request with a fully buffered body to the leader. Aborting the signal `gone` cancels the request. The promise
- * never rejects.
+ * Sends a request with a fully buffered body to the leader. Aborting the signal `gone` cancels the request. Failures
+ * are reported through the `Outcome`. The promise rejects only if the request cannot be started, for example because
+ * the connection is just closing.
  */
 export function askLeader(
   http: PeerHttp,
@@ -50,7 +51,8 @@ export function askLeader(
       .on("data", hold)
       .on("end", () => (isEnded = true))
       .on("frameError", (_type, code) => {
-        // Any other error code means that the connection was already closing, which the `close` handler reports.
+        // This error code means that the request's headers are too large. Any other code means that the connection was
+        // already closing, and the `close` handler below deals with that case.
         if (code === constants.NGHTTP2_FRAME_SIZE_ERROR) resolve("oversized");
       })
       // Errors are handled by the `close` event that follows them.

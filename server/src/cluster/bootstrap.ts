@@ -22,13 +22,19 @@ import type { StartState } from "./startup-responses.js";
 
 const joining = "the node is joining its cluster";
 
-/** Reports whether this node is in a cluster or may become part of one. If not, it opens no peer port. */
+/**
+ * Reports whether this node is in a cluster or may become part of a cluster. A node for which this is false does not
+ * listen for connections from other nodes.
+ */
 export async function mayHavePeers(options: ServerOptions): Promise<boolean> {
   if (options.cluster.peerPortGiven) return true;
   return (await clusterFiles(options)).length > 0;
 }
 
-/** Reports whether this node knows no other nodes, and is not about to join or wait for any. */
+/**
+ * Reports whether this node starts as a single node, which means that it knows no other nodes, will not join a cluster,
+ * and will not wait for other nodes.
+ */
 export async function startsAlone(options: ServerOptions): Promise<boolean> {
   const { bootstraps, discover, expect } = options.cluster;
   const files = await clusterFiles(options);
@@ -45,9 +51,9 @@ async function clusterFiles(options: ServerOptions): Promise<ClusterFile[]> {
 
 /**
  * Returns the content of this node's cluster file, or undefined if the node runs alone or must bootstrap a new cluster.
- * A node with an empty data directory first joins a cluster: the one given by `--join` or `--discover`, or its former
- * cluster if those nodes are still trying to connect to it. `damaged` is true if the previous attempt to start found
- * corrupt data.
+ * A node with an empty data directory first joins the cluster given by `--join` or `--discover`. If the node has lost
+ * its data and its former peers are still trying to connect to it, it joins their cluster. `damaged` is true if the
+ * previous attempt to start found corrupt data.
  */
 export async function findCluster(
   options: ServerOptions,
@@ -123,7 +129,8 @@ export async function prepareRejoin(cause: unknown, { dataDir }: ServerOptions, 
 }
 
 /**
- * Moves away any snapshots that an operator has copied here, because they would conflict with the leader's snapshot.
+ * Moves any snapshots that an operator has copied into the data directory to `before-join`. A joining node gets its
+ * data from the leader, and the copied snapshots would conflict with that data.
  */
 async function setSnapshotsAside(dataDir: string, log: Log): Promise<void> {
   const [from, to] = [resolve(dataDir, "snapshots"), resolve(dataDir, "before-join")];

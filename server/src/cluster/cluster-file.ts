@@ -1,6 +1,6 @@
-// Reads and writes cluster.json, which holds what a node must know before it can open its data or contact the other
-// nodes. The file has a checksum and a second copy, because without it a node with corrupt data could not ask the
-// others for help.
+// Reads and writes `cluster.json` (the cluster file), which holds what a node must know before it can open its data or
+// contact the other nodes. The file has a checksum and is stored twice, because a node with corrupt data needs this
+// file to ask the other nodes for a fresh copy.
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -11,7 +11,7 @@ export const clusterFileName = "cluster.json";
 const copyName = "cluster.json.copy";
 export const clusterFileNames: readonly string[] = [clusterFileName, copyName];
 
-/** What a node must know before it opens its data or talks to the others. */
+/** The content of `cluster.json`, which a node reads before it opens its data or connects to other nodes. */
 export interface ClusterFile {
   /** The cluster's ID, as 32 hexadecimal digits. */
   clusterId: string;
@@ -39,7 +39,10 @@ export interface ClusterFile {
   unsynced?: string;
   /** This is set while the node has to rejoin the cluster because its data is damaged. */
   rejoin?: Rejoin;
-  /** This is set, with the reason, if the node has stopped because it has committed entries that the leader lacks. */
+  /**
+   * The reason why this node has stopped, if it has committed log entries that the leader lacks. The field is absent
+   * otherwise.
+   */
   diverged?: string;
   /** The times at which this node has rejoined the cluster because of damaged data, in Unix milliseconds. */
   rejoinedMs?: readonly number[];
@@ -51,8 +54,8 @@ export interface Rejoin {
   /** The Raft ID under which the node will rejoin. It stays the same across retries. */
   member: number;
   /**
-   * Whether opening the data would succeed despite the damage. If true, the next start rejoins the cluster right away,
-   * instead of first trying to open the data.
+   * Whether the damage would go unnoticed when the node opens its data at startup. If true, the next start rejoins the
+   * cluster right away, instead of first trying to open the data.
    */
   hidden: boolean;
 }
@@ -66,8 +69,8 @@ export function clusterKeys(given: readonly Uint8Array[], file: ClusterFile | un
 }
 
 /**
- * Reports whether `--cluster-key` replaces the key in the file. The old key must then be removed, so that a later start
- * without the flag does not use it.
+ * Reports whether `--cluster-key` gives a new key that replaces the key in the cluster file. The old key must then be
+ * removed from the file, so that a later start without the flag does not use it.
  */
 export function isKeyReplaced([newest]: readonly Uint8Array[], { key }: ClusterFile): boolean {
   return newest !== undefined && key !== "" && Buffer.from(newest).toString("hex") !== key;
@@ -134,7 +137,10 @@ export const addressesWithout = (raftId: number, all: readonly Place[]): readonl
 /** Holds the cluster file of a running node, and writes its changes in order. */
 export class ClusterFileStore {
   private written: Promise<void> = Promise.resolve();
-  /** The addresses that were last saved, with the promise of that write. It is undefined after a failed write. */
+  /**
+   * The peer addresses that `saveNodes` last wrote to the file, and the promise for that write. This field is undefined
+   * if that write failed.
+   */
   private savedNodes: { others: string; written: Promise<void> } | undefined;
 
   constructor(
@@ -147,7 +153,8 @@ export class ClusterFileStore {
   change(changes: Partial<ClusterFile>): Promise<void> {
     this.content = { ...this.content, ...changes };
     const writing = this.written.then(() => writeClusterFile(this.dataDir, this.content));
-    // A failed write is reported to its own caller, and must not fail the next one.
+    // The caller gets the error of a failed write through `writing`. The error is dropped here, so that it does not
+    // also fail the next write.
     this.written = writing.catch(() => {});
     return writing;
   }
@@ -162,15 +169,15 @@ export class ClusterFileStore {
     const written = this.change({ others });
     this.savedNodes = { others: others.join(), written };
     written.catch(() => {
-      // After a failed write, the next call tries again.
+      // Forget the addresses after a failed write, so that the next call to `saveNodes` writes them again.
       this.savedNodes = undefined;
     });
     return written;
   }
 
   /**
-   * Deletes the old cluster key if `--cluster-key` replaces it. Call this only after another node has accepted the new
-   * key, so that a mistyped flag cannot lose the old one.
+   * Deletes the old cluster key from the cluster file if `--cluster-key` gives a new key. Call this only after another
+   * node has accepted the new key, so that a mistyped flag does not destroy the only working key.
    */
   keysAccepted(given: readonly Uint8Array[]): void {
     // A failed write can be ignored, because the next change writes the whole file again.

@@ -49,6 +49,9 @@ export interface Cluster {
    * Confirms with a majority that this node's state is current. Resolves with false if that does not happen in time.
    */
   confirm(timeoutMs: number): Promise<boolean>;
-  /** Reports whether a command is so new that it needs a higher engine level than the cluster has. */
+  /**
+   * Reports whether the cluster cannot execute this type of command yet, because the command needs a higher engine
+   * level (the version of the state machine's behavior) than the cluster currently runs.
+   */
   lacksLevelFor(verb: Verb): boolean;
 }

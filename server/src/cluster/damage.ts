@@ -4,14 +4,17 @@ import type { Log } from "../util/log.js";
 
 export const damageRunbook = "docs/operations/troubleshooting.md#a-node-is-damaged";
 
-/** The names of the error classes which mean that a file's content differs from what was written. */
+/** The names of the error classes that indicate a corrupt file. */
 const ofFiles = new Set(["DataDirectoryError", "LogDamaged", "SnapshotDamaged", "RecoveryError"]);
 /**
  * Matches errors about a data directory that is in use or does not fit this node's configuration. Such errors mean that
  * the server was started with the wrong flags, and not that the data is corrupt.
  */
 const intact = / is in use by |the directory belongs to|uses the backend|the data directory has /;
-/** Matches the Raft core's message for a log that lacks entries which this node has acknowledged to the leader. */
+/**
+ * Matches the error message that the Raft library produces when this node's log lacks entries that the node has already
+ * acknowledged to the leader.
+ */
 const logTooShort = /tocommit\(\d+\) is out of range/;
 
 export function logDamage(reason: string, log: Log): void {
@@ -21,7 +24,10 @@ export function logDamage(reason: string, log: Log): void {
   });
 }
 
-/** Returns a description of the corruption if other nodes can repair it, and otherwise undefined. */
+/**
+ * Returns a description of the damage if `cause` is data corruption that a copy from another node can repair. Returns
+ * undefined for any other error.
+ */
 export function damageIn(cause: unknown): string | undefined {
   const { name, message } = cause as Error;
   if (name === "StateDiffers" || name === "LogTooShort") return message;
@@ -30,8 +36,8 @@ export function damageIn(cause: unknown): string | undefined {
   return ofFiles.has(name) && !intact.test(message) ? message : undefined;
 }
 
-// Each of these Prometheus gauges reports a fault that keeps a node from opening its data. A node with such a fault
-// serves that gauge as its only metric.
+// Each of the following Prometheus gauges reports a fault that prevents a node from opening its data. While a node has
+// such a fault, its `/metrics` response contains only the gauge for that fault.
 
 export const divergedGauge = {
   name: "corvo_cluster_diverged",

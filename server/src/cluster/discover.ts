@@ -93,7 +93,8 @@ export async function placesOf(hostName: string, peerPort: number, httpPort?: nu
 }
 
 /**
- * Returns what the node at this address says about itself, or an empty string if no node with the cluster key responds.
+ * Sends a discovery request to the node at this address, and returns its response, which says whether that node is
+ * already in a cluster. Returns an empty string if no node with the cluster key responds.
  */
 function ask(links: TlsLinks, address: string): Promise<string> {
   const socket = links.connect(address, protocol);
@@ -111,7 +112,10 @@ function ask(links: TlsLinks, address: string): Promise<string> {
   });
 }
 
-/** How long to listen for nodes of a former cluster. They try to reconnect at least once a second. */
+/**
+ * How long a node with an empty data directory listens for connections from a cluster that it used to belong to. The
+ * nodes of such a cluster try to reconnect at least once a second.
+ */
 const listenMs = 1500;
 
 /**

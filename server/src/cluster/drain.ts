@@ -7,7 +7,10 @@ import { isReachable } from "./group-facts.js";
 import type { Membership } from "./membership.js";
 
 const checkMs = 500;
-/** Requests wait during a transfer of leadership, so a failed transfer is not retried sooner than this. */
+/**
+ * How long to wait before retrying a failed leadership transfer. The pause is needed because each attempt blocks client
+ * requests.
+ */
 const pauseAfterFailureMs = 10_000;
 
 /** Reports whether a follower is reachable and has caught up, so that transferring leadership to it would be quick. */
@@ -42,7 +45,8 @@ export function handOverWhileDrained(membership: Membership, log: Log): () => vo
       .filter(({ id }) => canTakeOver(membership, id));
     const healthy = ready.filter(({ id }) => health?.otherMayLead(id));
     const candidates = healthy.length > 0 ? healthy : ready;
-    // Each shard prefers a different successor, to spread the load, and tries the next candidate after a failure.
+    // The shard's number selects the candidate, so that different shards move to different nodes. After a failed
+    // transfer, the next candidate is tried.
     if (candidates.length > 0)
       detach("transferring leadership", handOver(candidates[(self.shard + failures) % candidates.length].name));
   });

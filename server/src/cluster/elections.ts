@@ -1,5 +1,5 @@
-// Counts the leader changes that this node sees and measures how long the cluster had no leader, for the status and the
-// metrics.
+// Counts the leader changes that this node sees, and measures how long the cluster had no leader. The cluster status
+// and the metrics report these numbers.
 
 const changesMax = 20;
 
@@ -9,7 +9,10 @@ export class Elections {
   count = 0;
   /** How long the cluster had no leader before the last change. */
   lastGapMs = 0;
-  /** The last changes, newest first. `atMs` is monotonic time. */
+  /**
+   * The most recent leader changes, newest first. `atMs` is the monotonic time of a change, and `gapMs` is how long
+   * there was no leader before it.
+   */
   changes: { leader: number; atMs: number; gapMs: number }[] = [];
   /** The monotonic time at which this node first saw the current leader. It is undefined while there is no leader. */
   sinceMs: number | undefined;

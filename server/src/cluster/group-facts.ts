@@ -1,5 +1,5 @@
-// Summarizes what this node knows about the Raft group of one shard, as plain data for the status, the health checks,
-// the metrics and the balancing of shard leaders.
+// Summarizes what this node knows about the Raft group of one shard. The summary is used by the cluster status, the
+// health checks, the metrics, and the code that spreads shard leaders over the nodes.
 import type { RaftNode } from "@corvo/raft";
 import type { Membership } from "./membership.js";
 
@@ -14,7 +14,7 @@ export interface NodeInGroup {
   voter: boolean;
   rejoining: boolean;
   isReachable: boolean;
-  /** Whether the local node has received a message from the described node since the local node started. */
+  /** Whether the local node has received any message from this peer since the local node started. */
   wasSeen: boolean;
   /** Whether the node has announced a clean shutdown, and has not connected since. */
   hasStopped: boolean;
@@ -51,7 +51,10 @@ export function followerLags({ nodes }: Membership, raft: RaftNode): Map<string,
   return lags;
 }
 
-/** A node counts as unreachable after this much silence. Nodes report every second. */
+/**
+ * A node counts as unreachable if no message has arrived from it for this long. Healthy nodes send a report every
+ * second.
+ */
 const reachableMs = 2000;
 
 /**

@@ -1,5 +1,5 @@
-// Joins an existing cluster from a node with an empty data directory, by calling JoinCluster on the nodes of `--join`
-// until one accepts. admit.ts is the other side.
+// Lets a node with an empty data directory join an existing cluster. The node calls `JoinCluster` on each URL in
+// `--join` until a call succeeds. admit.ts handles that call on the leader.
 
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -41,7 +41,7 @@ interface Joined {
   peer_addresses?: readonly string[];
 }
 
-/** The HTTP response to a join request, with the peer address that this node announced in it. */
+/** The HTTP response to a join request. `peerAddress` is the address that this node sent in the request as its own. */
 interface JoinResponse {
   status: number;
   text: string;
@@ -49,8 +49,9 @@ interface JoinResponse {
 }
 
 /**
- * Joins the cluster of the nodes with these URLs. It retries for 5 minutes while no node can be reached or none leads,
- * and rejects with JoinRejected if the cluster rejects this node. `port` is this node's HTTP port.
+ * Joins the cluster that the nodes at the given URLs belong to. It retries for up to 5 minutes while no node can be
+ * reached or there is no leader. Rejects with `JoinRejected` if the cluster rejects this node. `port` is this node's
+ * HTTP port.
  */
 export async function joinCluster(
   options: ServerOptions,
@@ -95,9 +96,9 @@ export async function joinCluster(
 }
 
 /**
- * Reports whether retrying the join request is pointless. A retry can succeed after an election, an overload or an
- * unknown outcome. It can also succeed if the name is taken, because a lost node's name is freed after 10 seconds of
- * silence.
+ * Reports whether a failed join request should not be retried. Server errors and overload (5xx and 429) are always
+ * retried. A conflict (409) is retried for a limited time, because the node's name may still belong to a failed node,
+ * and the cluster frees that name after 10 seconds without contact.
  */
 const isFinal = ({ status, text }: JoinResponse, sinceMs: number): boolean =>
   status === 409 ? sinceMs >= nameTakenMsMax || text.includes(otherShards) : status < 500 && status !== 429;
@@ -144,9 +145,9 @@ interface JoinAttempt {
 }
 
 /**
- * Throws if `target` runs a prerelease version of Corvo. Such a cluster would accept this node, although their data
- * formats are incompatible. Released versions make this check themselves. If `target` does not respond, this does not
- * throw, because the join request that follows reports that error.
+ * Throws if the node at the URL `target` runs a prerelease version of Corvo. A prerelease cluster does not check
+ * versions, so it would accept this node although their data formats are incompatible. If `target` does not respond,
+ * this function does not throw, because the join request that follows reports that error.
  */
 async function assertReleased(target: string, options: ServerOptions, signal: AbortSignal): Promise<void> {
   const version = await new Promise<unknown>((resolve, reject) => {
@@ -175,8 +176,8 @@ function startRequest(url: string, method: string, options: ServerOptions, signa
 }
 
 /**
- * Sends one join request. Unless a flag sets this node's peer address, the request advertises the local IP address of
- * its own connection.
+ * Sends one join request, which includes this node's peer address. If no flag sets that address, the node uses the
+ * local IP address of the connection on which it sends the request.
  */
 function ask(
   target: string,
@@ -231,7 +232,8 @@ export function clientCertificates({ tls, cluster }: ServerOptions): https.Reque
 }
 
 /**
- * Describes a connection error. If a host has several addresses, Node.js throws an aggregate error without a message.
+ * Returns a readable message for a connection error. If all addresses of a host fail, Node.js throws an aggregate error
+ * that has no message of its own.
  */
 function reasonOf(cause: Error): string {
   const { code, errors } = cause as NodeJS.ErrnoException & { errors?: Error[] };

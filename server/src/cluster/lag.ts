@@ -1,7 +1,7 @@
 // Decides whether a follower's state is recent enough to serve clients. The decision is based on the applied index that
 // the leader reports every second.
 
-/** A follower is ready for clients while it lags by less than this. */
+/** A follower counts as ready for clients while its state is less than this many milliseconds behind the leader's. */
 const lagMsMax = 5000;
 
 /** Compares a follower's applied index with the applied indexes that the leader has recently reported. */

@@ -8,12 +8,16 @@ import { type MainThread, SyncSpeed, watchEventLoop } from "./sync-speed.js";
 
 const checkMs = 1000;
 /**
- * A fault must last this long before leadership is transferred, because a shorter one costs less than a leader change.
+ * A fault must last this long before leadership is transferred, because a leader change disrupts clients more than a
+ * brief fault does.
  */
 const lastingMs = 3000;
-/** A disk that takes this long for a sync is too slow, whatever the other nodes' disks do. */
+/** A disk counts as too slow if a sync takes this long, regardless of how fast the other nodes' disks are. */
 const slowSyncMs = 1000;
-/** A disk is also too slow if its syncs take at least this long, and `slowerFactor` times as long as on other nodes. */
+/**
+ * A disk also counts as too slow if its syncs take at least `noticeableSyncMs`, and are `slowerFactor` times slower
+ * than the syncs on other nodes.
+ */
 const noticeableSyncMs = 100;
 const slowerFactor = 5;
 /** Another node's report is ignored once it is this old. Nodes report every second. */
@@ -36,7 +40,7 @@ export interface LeaderHealthOptions {
   peers: Pick<Peers, "isConnected" | "isCalledBy">;
   space: Pick<SpaceReserve, "pressure">;
   syncs: Pick<LogCounters, "syncMsLast" | "syncMsSum" | "syncs" | "syncingSinceMs">;
-  /** By default, the event loop of this process is measured. */
+  /** Measures how busy the main thread is. If this is omitted, the event loop of this process is measured. */
   mainThread?: MainThread;
   /** Returns the IDs of the other voters if this node is the leader, and otherwise undefined. */
   followers: () => readonly number[] | undefined;
@@ -118,7 +122,7 @@ export class LeaderHealth {
     return BigInt(Math.ceil(this.speed.typicalMs * 1000));
   }
 
-  /** How long the running sync has taken so far. */
+  /** How long the disk sync that is currently in progress has been running, in milliseconds. */
   private get hangsMs(): number {
     const { clock, syncs } = this.options;
     return syncs.syncingSinceMs === undefined ? 0 : clock.monotonicMs() - syncs.syncingSinceMs;
@@ -140,7 +144,8 @@ export class LeaderHealth {
     if (this.fault === undefined || nowMs - this.fault.sinceMs < lastingMs || nowMs < this.pauseUntilMs) return;
     const fit = others?.filter((id) => this.isFit(id, nowMs) && !this.options.isDrained(id));
     const ready = fit?.filter(this.options.hasCaughtUp);
-    // If this node's disk hangs, the others may never catch up, so any healthy node will do.
+    // Normally the new leader must have caught up with the log. If this node's disk hangs, the followers may never
+    // catch up, so any healthy follower is accepted as a last resort.
     const lastResort = this.hangsMs >= slowSyncMs ? fit?.[0] : undefined;
     const successor = ready?.find((id) => this.isFarFaster(id)) ?? ready?.[0] ?? lastResort;
     if (successor === undefined) return;
@@ -149,7 +154,9 @@ export class LeaderHealth {
     handOver(successor, this.fault.why);
   }
 
-  /** Counts how many checks in a row have seen a new, slow sync. */
+  /**
+   * Updates `slowSyncs`, the number of consecutive health checks that have found a newly finished disk sync to be slow.
+   */
   private countSyncs(): void {
     const { syncs, syncMsLast } = this.options.syncs;
     if (syncMsLast < slowSyncMs) this.slowSyncs = 0;

@@ -13,14 +13,14 @@ export interface LeaseTimes {
 }
 
 /**
- * Derives the lease's duration from the election timeout. A node votes for a new leader only after that timeout, and a
- * tenth of it is kept as a margin for clock drift. Nodes may have different timeouts, for example while a change is
- * rolled out, so the shortest one counts.
+ * Derives the duration of the leader's lease from the election timeout. A follower votes for a new leader only after
+ * that timeout has passed, so the lease lasts 90% of the timeout, which leaves a margin for clock drift. If the nodes
+ * have different timeouts, for example during a configuration change, the shortest timeout is used.
  */
 export class LeaderLeaseTimes implements LeaseTimes {
   /**
-   * The shortest election timeout of any node. It is capped at the default timeout, because a restarted node forgets
-   * its leader and may vote sooner than its configured timeout suggests.
+   * The shortest election timeout of any node. It is never longer than the default timeout, because a node that has
+   * just restarted no longer knows the leader, and may vote before its own, longer timeout has passed.
    */
   #timeoutMs = defaultTiming.electionTimeoutMs;
 
@@ -60,7 +60,10 @@ export class LeaderLease {
     private readonly times: LeaseTimes,
   ) {}
 
-  /** Starts or stops renewing the lease. Call it whenever this node may have gained or lost leadership. */
+  /**
+   * Starts renewing the lease if `leads` is true, and stops renewing it otherwise. Call this whenever this node may
+   * have gained or lost leadership.
+   */
   follow(leads: boolean): void {
     if (this.#isStopped || leads === (this.#cancel !== undefined)) return;
     this.#cancel?.();

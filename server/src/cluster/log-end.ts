@@ -10,9 +10,9 @@ import type { ClusterFile } from "./cluster-file.js";
 
 /**
  * Throws if the log ends before the newest snapshot. A node takes snapshots only of entries that are in its log on
- * disk, so a shorter log has lost acknowledged entries. There are two exceptions. A snapshot that was received from
- * another node may be ahead of the log. And a single node with `--durable=false` can lose entries in a power cut, so it
- * continues from the snapshot.
+ * disk, so a shorter log has lost acknowledged entries. There are two exceptions. First, a snapshot that was received
+ * from another node may be ahead of the log. Second, a single node with `--durable=false` is expected to lose entries
+ * in a power cut, so it continues from the snapshot.
  */
 export async function assertLogReachesSnapshot(storage: Storage, durable: boolean, logger: Log): Promise<void> {
   const { log, snapshots } = storage;
@@ -25,7 +25,8 @@ export async function assertLogReachesSnapshot(storage: Storage, durable: boolea
   if (hasOthers(newest, storage.identity.nodeId)) throw new DataDirectoryError("log", what);
   if (durable) throw new DataDirectoryError("log", `${what}, unless the server ran with --durable=false`);
   const usable = await newestIntact(storage);
-  // If the newest snapshot is damaged, the node starts from an older one, which the log continues.
+  // If the newest snapshot is damaged, the node starts from an older snapshot. The log needs no reset if it reaches
+  // that older snapshot.
   if (usable === undefined || usable.index <= log.lastIndex) return;
   logger.warn("the end of the log is missing; continuing from the snapshot", {
     last_index: log.lastIndex,
@@ -52,8 +53,8 @@ export async function assertAlone(
 }
 
 /**
- * Returns an ID that changes with each boot of the machine. Only Linux has such an ID in a file, so elsewhere this is the
- * time of the boot, in seconds.
+ * Returns an ID that changes each time the machine boots. On Linux, the ID is read from `file`. Other systems have no
+ * such file, so the boot time in seconds serves as the ID.
  */
 export function machineBootId(file = "/proc/sys/kernel/random/boot_id"): string {
   try {

@@ -35,7 +35,10 @@ export async function addNode(membership: Membership, node: NodeInfo): Promise<O
   return joined;
 }
 
-/** Removes a node from all shards. Shard 0 comes last, so that a retry can finish an interrupted removal. */
+/**
+ * Removes a node from the Raft groups of all shards. The node is removed from shard 0 last, so that it stays listed as
+ * part of the cluster until the end and an interrupted removal can be retried.
+ */
 export async function requestRemoval(membership: Membership, name: string): Promise<Refusal | undefined> {
   for (const one of membership.inAllShards.slice(1)) {
     const there = await atLeader(one, { remove: name });
@@ -53,7 +56,7 @@ export async function moveLeader(ofShard: Membership, name: string): Promise<Ref
   return isRefusal(outcome) ? outcome : undefined;
 }
 
-/** Serves the changes that other nodes send to this shard's leader. */
+/** Registers the handler for the membership changes that other nodes send to this shard's leader. */
 export function acceptChanges(http: Pick<Membership["http"], "on">, nodes: ClusterNodes): void {
   const respond = async (stream: ServerHttp2Stream): Promise<void> => {
     const outcome = await change(nodes, (await json(stream)) as Change);
@@ -88,8 +91,8 @@ async function handOver(nodes: ClusterNodes, name: string): Promise<Refusal | un
 }
 
 /**
- * Sends a change to the shard's leader, and retries with the next leader. That is safe because joins and removals are
- * idempotent.
+ * Sends a membership change to the shard's leader. If the leader changes meanwhile, the request is retried with the new
+ * leader, which is safe because joins and removals are idempotent.
  */
 async function atLeader(membership: Membership, wanted: Change): Promise<Outcome> {
   const { clock } = membership;

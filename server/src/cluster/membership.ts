@@ -1,6 +1,6 @@
-// Manages this node's membership in the Raft group of one shard. It owns the connections to the other nodes, tracks the
-// leader, and connects the parts of this folder: snapshot transfers, the leader's lease and health, and the recovery
-// from corruption.
+// Manages this node's membership in the Raft group of one shard. The `Membership` class owns the connections to the
+// other nodes and tracks the leader. It also sets up snapshot transfers, the leader's lease and health checks, and the
+// recovery from corruption.
 import { randomBytes } from "node:crypto";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import {
@@ -77,8 +77,8 @@ export class Membership implements Cluster {
   /** The IDs of the nodes that have announced a clean shutdown, and have not connected since. */
   readonly stopped = new Set<number>();
   /**
-   * This is set shortly before a restart with new data, and stops all outgoing Raft messages. Otherwise the leader
-   * could promote this node to a voter just as it becomes unavailable.
+   * This flag is set shortly before the node restarts to load new data, and it stops all outgoing Raft messages.
+   * Otherwise the leader could promote this node to a voter just as the restart makes it unavailable.
    */
   private isLeaving = false;
   readonly fileStore: ClusterFileStore;
@@ -120,8 +120,8 @@ export class Membership implements Cluster {
   /** The address of the peer port, once it is open. */
   listensOn: string | undefined;
   /**
-   * Returns the engine level (the version of the state machine's behavior) of shard 0, which the other shards follow.
-   * This field is undefined in shard 0 itself.
+   * Returns the engine level (the version of the state machine's behavior) of shard 0. Every other shard uses this
+   * function to adopt the same level. In shard 0 itself, this field is undefined.
    */
   followsLevel: (() => number) | undefined;
 
@@ -216,7 +216,7 @@ export class Membership implements Cluster {
     return this.fileStore.content;
   }
 
-  /** The nodes of the cluster. Reading this throws before `begin`. */
+  /** The nodes of the cluster. This getter throws if `begin` has not been called yet. */
   get nodes(): ClusterNodes {
     if (this.clusterNodes === undefined) throw new Error("this node is still loading its data");
     return this.clusterNodes;
@@ -319,7 +319,10 @@ export class Membership implements Cluster {
     return this.options.cluster.keys.length > 0 ? "" : this.file.key;
   }
 
-  /** Whether this node's state lists the node itself. That is false after a join, until the first snapshot arrives. */
+  /**
+   * Whether the list of nodes in this node's replicated state includes this node. For a node that has just joined, this
+   * is false until the first snapshot arrives from the leader.
+   */
   private get isListedInState(): boolean {
     return this.clusterNodes?.all().some(({ id }) => id === this.self.id) === true;
   }
@@ -371,7 +374,8 @@ export class Membership implements Cluster {
       const leader = await this.nodes.whenLeader(Math.min(wantedCheckMs, untilMs - this.clock.monotonicMs()));
       if (leader !== undefined && (leader.id !== this.self.id || this.takesWrites)) return leader;
       if (this.clock.monotonicMs() >= untilMs || !isWanted()) return undefined;
-      // This node was elected, but accepts writes only once its first entry has been applied.
+      // If there is a leader at this point, it is this node, which does not accept writes yet. A new leader must first
+      // apply an entry of its own term, so wait for that.
       if (leader !== undefined) await this.leaderPoll.changed();
     }
   }
@@ -399,7 +403,7 @@ export class Membership implements Cluster {
    */
   async leave(): Promise<string | undefined> {
     if (!(await this.nodes.handOver())) return undefined;
-    // This node steps down when the election starts, and learns the result a moment later.
+    // This node stops being the leader as soon as the election starts, so it must wait briefly to learn which node won.
     return (await this.nodes.whenLeader(this.options.cluster.timing.electionTimeoutMs))?.name;
   }
 
@@ -436,10 +440,12 @@ export class Membership implements Cluster {
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
     this.lease.follow(this.hasPeers && this.leads);
     this.abandonSilentLeader();
-    // If this node's own Raft ID has been removed, the node may have to finish rejoining under a new ID. It must check
-    // that here, because a removed node connects to no other node that could tell it.
+    // A node with damaged data rejoins under a new Raft ID, and the leader removes the old ID. If this node's ID has
+    // been removed, it may therefore have to restart to finish rejoining. The check is needed here because a removed
+    // node no longer connects to the other nodes, so they cannot notify it.
     if (this.clusterNodes.removed().has(this.self.id)) this.recovery.replaced();
-    // Until the state lists this node, the list of peers is unknown, so any node with the cluster key may connect.
+    // Until the replicated state lists this node, the node does not know its peers. The list of allowed peers is then
+    // left unset, so that any node with the cluster key can connect.
     if (!this.isListedInState) return;
     this.peers.update(new Map(all.map((node) => [node.id, this.addresses.of(node)])), this.clusterNodes.removed());
     this.updateFiles(all);
@@ -488,7 +494,7 @@ export class Membership implements Cluster {
     deleteFormerData(this.options.dataDir, this.options.clock.nowMs(), this.log).catch(failed);
   }
 
-  /** Handles the message with which another node closes its connection to this node. */
+  /** Handles the goodbye message, in which another node says why it is closing its connection to this node. */
   private onGoodbyeReceived(from: number | undefined, { reason, message }: PeerGoodbye): void {
     if (reason === Reason.STOPPING) {
       if (from !== undefined) this.stopped.add(from);

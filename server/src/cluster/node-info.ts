@@ -1,4 +1,5 @@
-// Describes a node to the others when it joins or connects: its Raft ID, its URL and its version.
+// Provides the details that a node sends to other nodes when it joins or connects: its Raft ID, its URL and its
+// version.
 import { randomBytes } from "node:crypto";
 import type { PeerHello } from "@corvo/gen/corvo/internal/v1/peer_pb.js";
 import type { Self } from "@corvo/raft";

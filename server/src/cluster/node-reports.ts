@@ -59,13 +59,13 @@ interface ReportedNode {
   report: PeerReport;
   lastSeenMs: number;
   lastSeenUs: bigint;
-  /** The latest round trips, in microseconds. */
+  /** The most recently measured round-trip times to the node, in microseconds. */
   trips: bigint[];
 }
 
 /**
- * The number of round-trip times that are kept for each node. The status reports the shortest, because event loop
- * delays can only make a measurement too long.
+ * The number of round-trip times that are kept for each node. The cluster status reports the shortest of them, because
+ * event loop delays can inflate a measurement but never shorten it.
  */
 const tripsKept = 8;
 const nowUs = (clock: Clock): bigint => BigInt(Math.round(clock.monotonicMs() * 1000));
@@ -176,7 +176,8 @@ export class NodeReports {
   }
 
   /**
-   * Reports whether another node is still starting or lags behind. A node that has not reported yet counts as behind.
+   * Reports whether another node is still starting or lags behind the leader. A node that has not sent a report yet
+   * counts as behind.
    */
   isBehind(id: number): boolean {
     return this.nodes.get(id)?.report.behind !== false;
@@ -211,7 +212,10 @@ export class NodeReports {
     };
   }
 
-  /** Returns the status fields of this node. Call it regularly, because it also samples the applied index. */
+  /**
+   * Returns the status fields of this node. Call it regularly, because each call also samples the applied index to
+   * compute how many entries this node applies per second.
+   */
   ofSelf(appliedIndex: number, nowMs: number): NodeFacts {
     this.ownPace.seen(appliedIndex, nowMs);
     this.refreshDisk(nowMs);

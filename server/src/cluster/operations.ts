@@ -6,7 +6,7 @@ import { toRpcError } from "../util/messages.js";
 import type { Membership } from "./membership.js";
 import { requestRemoval } from "./membership-changes.js";
 
-/** How long the old leader waits to learn who has taken over. */
+/** After a leadership transfer, the old leader waits at most this long to learn which node is the new leader. */
 const leaderMsMax = 2000;
 /** How long a request waits for a drained node to give up the leadership of its shards. */
 const drainMsMax = 5000;
@@ -56,7 +56,8 @@ export async function drainNode(membership: Membership | undefined, name: string
 }
 
 export async function undrainNode(membership: Membership | undefined, name: string) {
-  // The only remaining node of a cluster can still be marked as drained, so undraining it needs no peers.
+  // A drained node can end up as the only node of its cluster, after the others are removed. Undraining it must still
+  // work, so the check for peers is skipped if the named node is drained.
   const { nodes } = membership?.isDrained(name) ? membership : withPeers(membership);
   const refusal = await nodes.setDrained(name, false);
   if (refusal !== undefined) throw toRpcError(refusal);

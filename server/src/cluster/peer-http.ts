@@ -12,27 +12,35 @@ const protocol = "h2";
 const pingIntervalMs = 1000;
 /** How often a node checks for idle connections that it can close. */
 const spareIntervalMs = 10_000;
-/** A connection is closed when no data has arrived during this many ping intervals in a row. */
+/** A connection is closed if no data has arrived on it for this many consecutive ping intervals. */
 const unansweredMax = 3;
-/** The most HTTP/2 connections to one node. The limit leaves room for Raft's connections at that node's peer port. */
+/**
+ * The maximum number of HTTP/2 connections to one node. That node accepts only a limited number of connections on its
+ * peer port, and some must remain available for Raft.
+ */
 const connectionsMax = 32;
-/** The most concurrent streams on one connection. */
+/** The maximum number of concurrent streams on one connection. */
 const streamsMax = 16_384;
 /**
- * The HTTP/2 flow-control window of one stream, which allows 250 MB/s at a round trip of 1 ms. If a client stops
- * reading a forwarded response, this node buffers up to this many bytes, which count towards that client's limit on
- * unread responses.
+ * The HTTP/2 flow-control window of one stream. This size allows 250 MB/s at a round-trip time of 1 ms. If a client
+ * stops reading a forwarded response, this node buffers up to this many bytes, and counts them towards the limit on
+ * unread response data for that client.
  */
 const streamWindowBytes = 256 * 1024;
 /**
- * The flow-control window of a connection. An upload may use all of it, which allows 200 MB/s at a round trip of 80 ms.
+ * The HTTP/2 flow-control window of a whole connection. A single `upload` may use the entire window, which allows 200
+ * MB/s at a round-trip time of 80 ms.
  */
 const sessionWindowBytes = 16 * 1024 * 1024;
-/** The number of extra headers that are allowed, because a node adds its own when it forwards a request. */
+/**
+ * A request between nodes may have this many more headers than a client's request, because a node adds its own headers
+ * when it forwards a request.
+ */
 const addedHeadersMax = 32;
 /**
- * The size limit for the headers that this node sends, above which Node.js closes the session. The limit must stay
- * below 144 KiB (nine HTTP/2 frames), because the receiver closes the session at that size.
+ * The maximum size in bytes of the headers that this node sends in one request. Node.js closes the HTTP/2 session if
+ * the headers are larger. This limit must stay below 144 KiB (nine HTTP/2 frames), because the receiving node closes
+ * the session at that size.
  */
 const sentHeaderBytesMax = 4 * transportLimits.headerBytesMax;
 const settings: http2.Settings = { enablePush: false, initialWindowSize: streamWindowBytes };
@@ -114,7 +122,8 @@ export class PeerHttp {
   upload(peerAddress: string, headers: http2.OutgoingHttpHeaders): http2.ClientHttp2Stream {
     const connection = this.#dial(peerAddress);
     this.#dialled.delete(connection);
-    // The connection is not in the pool, so `#closeIfSpare` closes it after the request.
+    // The connection was removed from the pool, so no other request uses it, and `#closeIfSpare` closes it after the
+    // upload.
     return this.#send(connection, headers, { endStream: false });
   }
 
@@ -143,7 +152,8 @@ export class PeerHttp {
         resolve(ms);
       };
       const send = (): void => {
-        // Node also emits `connect` for a session that was destroyed while it connected, and a PING would then throw.
+        // Node.js emits `connect` even for a session that was destroyed while it was connecting. Calling `ping` on such
+        // a session would throw.
         if (session.destroyed) end();
         else session.ping((error, ms) => end(error ? undefined : ms));
       };
@@ -153,10 +163,10 @@ export class PeerHttp {
   }
 
   /**
-   * Chooses the connection for a request: the oldest one that has room and is not marked `isRetired`, or else a new
-   * one. Once `connectionsMax` connections are open, it falls back to a retired connection with room, and then to the
-   * newest connection even if that is full. Retired connections count towards the limit, because clients can keep them
-   * open with streams that never finish.
+   * Chooses the connection for a request. The first choice is the oldest connection that has room for another stream
+   * and is not marked `isRetired`. If there is none, a new connection is opened. If `connectionsMax` connections are
+   * already open, a retired connection with room is used, or else the newest connection. Retired connections count
+   * towards `connectionsMax`, because long-running streams can keep them open indefinitely.
    */
   #connectionTo(address: string): Connection {
     const open = [...this.#dialled].filter(
@@ -194,7 +204,8 @@ export class PeerHttp {
   async close(): Promise<void> {
     const closed = [...this.#sessions].map((session) => new Promise((resolve) => session.once("close", resolve)));
     for (const session of this.#sessions) session.destroy();
-    // A session that had begun to close gracefully would wait for the other side, which may never close its socket.
+    // The sockets are destroyed too, because a session that has begun a graceful close waits for the other node to
+    // close the socket, which may never happen.
     for (const socket of this.#sockets) socket.destroy();
     await Promise.all(closed);
   }
@@ -216,8 +227,8 @@ export class PeerHttp {
       peerMaxConcurrentStreams: streamsMax,
       settings,
     });
-    // The session is destroyed with an error, because Node.js would otherwise report its streams as cancelled by this
-    // side.
+    // When the socket closes, the session is destroyed with an explicit error. Otherwise Node.js would report the
+    // session's streams as if this node had cancelled them.
     socket.prependListener("close", () => session.destroy(new Error(`the connection to ${address} was closed`)));
     const connection = { address, session, allowance: new ResetAllowance(this.#clock), isRetired: false };
     const stopTimer = repeat(this.#clock, spareIntervalMs, () => this.#closeIfSpare(connection));
@@ -234,14 +245,15 @@ export class PeerHttp {
 
   #add(session: http2.Http2Session): void {
     const widen = (): void => {
-      // Node also emits `connect` for a session that was destroyed while it connected.
+      // Node.js emits `connect` even for a session that was destroyed while it was connecting.
       if (!session.destroyed) session.setLocalWindowSize(sessionWindowBytes);
     };
     if (session.connecting) session.once("connect", widen);
     else widen();
     this.#sessions.add(session);
     session.on("error", () => {
-      // The session's streams report the error to their callers, and the `close` event cleans up.
+      // The error is ignored here, because each of the session's streams reports it to its own caller, and the `close`
+      // handler cleans up.
     });
     let read = -1;
     let pending = 0;
@@ -274,10 +286,10 @@ export class PeerHttp {
 }
 
 /**
- * `resetsBurst` and `msPerReset` keep a connection's stream resets below the limits of nghttp2, the HTTP/2 library in
- * Node.js, which allows 1,000 resets at once and 33 a second. Raising those limits would not be enough, because nghttp2
- * also limits malformed requests, and Node.js has no option for that. A malformed request ends with a reset too, so
- * counting resets covers both limits.
+ * `resetsBurst` and `msPerReset` limit how fast streams are reset (cancelled) on one connection. They stay below the
+ * limits of nghttp2, the HTTP/2 library in Node.js, which allows a burst of 1,000 resets and then 33 per second.
+ * nghttp2 has a similar limit on malformed requests, which Node.js cannot configure. A malformed request also ends with
+ * a reset, so counting resets keeps a connection within both limits.
  */
 const resetsBurst = 800;
 const msPerReset = 1000 / 25;
@@ -290,8 +302,8 @@ const msPerReset = 1000 / 25;
 class ResetAllowance {
   #open = 0;
   /**
-   * The monotonic time at which all past resets will have stopped counting towards the limit. Each reset moves this
-   * time forward by `msPerReset`.
+   * The monotonic time at which all past stream resets will have stopped counting towards the `resetsBurst` limit. Each
+   * reset moves this time forward by `msPerReset`.
    */
   #forgottenMs = 0;
 

@@ -1,5 +1,6 @@
-// Verifies the address of a joining node. The node generates a key and sends it with its join request. The leader
-// connects back, and only that node can complete the TLS handshake with the key.
+// Verifies that the leader can reach a joining node at the address that the node has given. The joining node generates
+// a key and sends it with its join request. The leader then opens a TLS connection to the address with that key, and
+// the handshake succeeds only if the joining node is really there.
 import { TlsLinks } from "@corvo/raft";
 
 const protocol = "corvo-probe";

@@ -4,7 +4,7 @@
 import { type Clock, repeat } from "@corvo/protocol";
 import { detach } from "../util/uncaught.js";
 
-/** How often reads whose clients have disconnected are dropped. */
+/** How often the waiting reads are checked, in order to drop those whose clients have disconnected. */
 const wantedCheckMs = 100;
 
 interface Read {

@@ -46,7 +46,10 @@ export async function askToRejoin(http: PeerHttp, address: string, request: Rejo
   return response;
 }
 
-/** Serves the rejoin requests of this cluster, and calls `accepted` for each node that the leader accepts. */
+/**
+ * Registers the handler for rejoin requests, which nodes with damaged data send to get a new Raft ID. `accepted` is
+ * called for each node whose request the leader accepts.
+ */
 export function readmit(
   http: Pick<PeerHttp, "on">,
   clusterId: string,

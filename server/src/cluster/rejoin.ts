@@ -1,6 +1,7 @@
-// Makes a node with corrupt data rejoin its cluster during startup. The old data is moved to a separate directory only
-// after the leader has accepted the node, and is deleted only when the node is a voter again. Until then, the old
-// archive can supply records that turn out to be damaged in the leader's copy.
+// Makes a node with corrupt data rejoin its cluster during startup. After the leader has accepted the node, the old
+// data is moved to a separate directory. That directory is deleted only when the node is a voter again. Until then, if
+// a record turns out to be damaged in the leader's archive too, the node can look for an intact copy in its old
+// archive.
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { sleepOrAbort } from "@corvo/protocol";
@@ -29,10 +30,16 @@ const pauseMsMax = 2000;
  */
 const sameReasonMs = 60_000;
 
-/** Matches the directories in which old data is kept until the node votes again. */
+/**
+ * Matches the names of the `before-*` directories, in which a rejoining node keeps its damaged data until it is a voter
+ * again.
+ */
 const formerData = /^before-(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\d)(\d{3})Z$/;
 
-/** Reports whether this node has rejoined so often that an operator must look at it. */
+/**
+ * Reports whether this node has rejoined the cluster so often recently that it must wait for an operator instead of
+ * rejoining again.
+ */
 export const rejoinsTooOften = ({ rejoinedMs = [] }: Pick<ClusterFile, "rejoinedMs">, nowMs: number): boolean =>
   rejoinedMs.filter((ms) => Math.abs(nowMs - ms) < periodMs).length >= timesMax;
 

@@ -1,7 +1,7 @@
-// Sends a command from any node to the leader of its shard. Clients' requests never need this, because they are
-// forwarded as whole HTTP requests. It is for the few commands that a node creates itself, for a shard that another
-// node may lead. These commands write audit records, record when a key was last used, assign a new namespace to a
-// shard, import data, and redeliver server-wide webhooks.
+// Sends a command from any node to the leader of the command's shard. Client requests do not use this, because they are
+// forwarded as whole HTTP requests. The relay is for the few commands that a node creates itself, for a shard that
+// another node may lead. Such commands write audit records, record when an API key was last used, assign a new
+// namespace to a shard, import data, and redeliver server-wide webhooks.
 import type { ServerHttp2Stream } from "node:http2";
 import { buffer } from "node:stream/consumers";
 import { deserialize, serialize } from "node:v8";
@@ -88,7 +88,7 @@ export class CommandRelay {
 async function send(http: Membership["http"], address: string, { command, isDryRun }: Request): Promise<Outcome> {
   const body = serialize({ command: { ...command, mayContinue: undefined }, isDryRun } satisfies Request);
   const asked = askLeader(http, address, { ":method": "POST", ":path": path }, body, new AbortController().signal);
-  // The request throws if its connection is just closing, in which case nothing was sent.
+  // `askLeader` fails if the connection to the leader is just closing. In that case the request was never sent.
   const response = await asked.catch(() => "unsent" as const);
   if (response === "lost") return outcomeUnknown();
   if (typeof response === "string" || Number(response.headers[":status"]) !== 200) return notLeader();

@@ -27,13 +27,14 @@ function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: 
 }
 
 /**
- * Combines the nodes' flags that control deletion, and returns the effective values in milliseconds and bytes. A job is
- * deleted only when the flags of all nodes allow it. Its data is then erased from the disk within the shortest
- * `--erase-within` of any node. The result is thus the same whichever node is the leader.
+ * Combines the retention and deletion flags of all nodes, and returns the effective values in milliseconds and bytes. A
+ * job is deleted only when the flags of all nodes allow it. The job's data is then erased from the disk within the
+ * shortest `--erase-within` of any node. The result is thus the same whichever node is the leader.
  *
- * Omitting a flag never shortens a retention period, because the previous period still applies. That period is stored
- * with the jobs, so it also survives a restore. There is one exception: if a job state's previous period was no longer
- * than `--retention`, that state uses the current `--retention`, even if that flag has just been lowered.
+ * Omitting a flag never shortens a retention period, because the previous period is stored with the jobs and still
+ * applies, even after a restore. There is one exception. If you omit a flag for one job state, such as
+ * `--retention-dead`, and its previous value was no longer than `--retention`, that state follows the current
+ * `--retention`, even if you have just lowered it.
  */
 export function deletionSettings(deps: SettingsDeps) {
   const all = flagsOfNodes(deps).map(([, flags]) => flags);
@@ -41,8 +42,9 @@ export function deletionSettings(deps: SettingsDeps) {
   const lastGeneralMs = Math.max(limits.retentionMsDefault, ...logged.map(({ generalMs }) => generalMs));
   const generalOf = (flags: SharedFlags): number => Number(flags.retention || lastGeneralMs);
   const longest = (state: "completed" | "dead" | "cancelled"): number => {
-    // A stored period that is longer than the stored `--retention` must have come from this job state's own flag, such
-    // as `--retention-dead`. That period still applies if the flag is now omitted.
+    // The replicated state stores the retention period that was last used for each job state. If that period is longer
+    // than the stored `--retention`, it came from a flag such as `--retention-dead`, and it still applies if that flag
+    // is now omitted.
     const lastMs = logged.map(({ generalMs, [`${state}Ms` as const]: ms }) => (ms > generalMs ? ms : 0));
     const periodOf = (flags: SharedFlags) =>
       Number(flags[`retention-${state}`] || Math.max(generalOf(flags), ...lastMs));

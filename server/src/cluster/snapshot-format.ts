@@ -4,15 +4,15 @@ import type { OfferedSnapshot, SnapshotTransfer } from "@corvo/replica";
 import type { ArchiveItem, ArchivePlace } from "@corvo/storage";
 
 /**
- * A snapshot transfer is a sequence of parts, which are sent in the order of the kinds listed here. Each part starts
- * with its kind (u8) and length (u32, little-endian).
+ * The kinds of parts in a snapshot transfer, in the order in which they are sent. Each part starts with its kind (u8)
+ * and its length (u32, little-endian).
  */
 const part = {
   /** The header is JSON with the snapshot's metadata and the Raft message that announces the snapshot. */
   head: 1,
   /**
-   * An archive item has a type (u8, see `itemTypes`), segment (u32), offset (u32) and sequence number (f64), and then
-   * its bytes.
+   * A record part holds one item of the archive. Its fields are the type (u8, see `itemTypes`), the segment (u32), the
+   * offset (u32) and the sequence number (f64), followed by the item's bytes.
    */
   record: 2,
   /** A chunk holds the next bytes of the snapshot. */
@@ -76,7 +76,7 @@ export async function* encodeItems(batches: AsyncIterable<ArchiveItem[]>): Async
   yield start(part.end, 0);
 }
 
-/** Reads what `encodeItems` has written. Throws if it ends too early. */
+/** Decodes the archive items that `encodeItems` has encoded. Throws if the stream ends too early. */
 export async function decodeItems(stream: AsyncIterable<Uint8Array>): Promise<ArchiveItem[]> {
   const items: ArchiveItem[] = [];
   let isComplete = false;
@@ -176,7 +176,10 @@ async function* readParts(stream: AsyncIterable<Uint8Array>): AsyncGenerator<{ k
   }
 }
 
-/** Returns the length of the part that starts at `bytes`, including its header. */
+/**
+ * Returns the length in bytes of the part at the start of `bytes`, including the part's header. If the header is still
+ * incomplete, it returns the length of the header.
+ */
 function lengthOf(bytes: Buffer): number {
   if (bytes.length < headBytes) return headBytes;
   const length = bytes.readUInt32LE(1);

@@ -24,7 +24,10 @@ const endHeader = "corvo-archive-end";
  */
 const snapshotHeader = "corvo-snapshot-bytes";
 const archiveHeader = "corvo-archive-bytes";
-/** Extra disk space that a transfer needs, because the follower's log keeps growing meanwhile. */
+/**
+ * A snapshot transfer needs this much extra disk space on the follower, because the follower's log keeps growing during
+ * the transfer.
+ */
 const spareBytes = 64 * 1024 * 1024;
 /** A transfer fails if it makes no progress for this long. */
 const idleMs = 30_000;
@@ -61,9 +64,9 @@ export class SnapshotTransfers {
 
   /**
    * Starts accepting snapshots from the leader. `received` is called when all bytes of a snapshot have arrived.
-   * `replaced` is called when the transfer ends, even if it failed, because the replica stops applying entries for a
-   * transfer and must be reopened. If the disk has no room for the snapshot, neither callback is called, the replica
-   * keeps running, and the leader retries.
+   * `replaced` is called when the transfer ends, and must reopen the replica. That is necessary even after a failed
+   * transfer, because the replica stops applying entries when a transfer begins. If the disk has no room for the
+   * snapshot, neither callback is called, the replica keeps running, and the leader retries.
    */
   accept(received: () => void, replaced: () => void): void {
     this.http.on(endPath, (stream) => {
@@ -72,7 +75,7 @@ export class SnapshotTransfers {
       stream.respond(responseWith(this.opened.replica.engine.archiveEnd), { endStream: true });
     });
     this.http.on(path, (stream, headers) => {
-      // The same error also rejects the code that reads the stream, so it is ignored here.
+      // Stream errors can be ignored here, because reading the stream fails with the same error.
       stream.on("error", () => {});
       if (this.receives) return stream.respond({ ":status": 409 }, { endStream: true });
       this.receives = true;
@@ -195,7 +198,7 @@ export class SnapshotTransfers {
   }
 }
 
-/** Returns an upper bound on the disk space that the archive's records after this position need. */
+/** Returns an upper bound on the disk space, in bytes, of all archive records that come after the given position. */
 function bytesAfter(archive: ArchiveSizes, { segment, offset }: ArchivePlace): number {
   const rest = Math.max(0, archive.storedBytes(segment) + archive.erasedBytes(segment) - offset);
   const later = archive.segments().filter((number) => number > segment);

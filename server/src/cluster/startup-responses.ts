@@ -31,11 +31,14 @@ export interface StartState {
   /** What the node is doing now, as a clause such as "the node is starting". */
   reason: string;
   /**
-   * Metrics in the text format of Prometheus. While they are set, they are served without a credential, because a node
-   * that has not opened its data cannot check one.
+   * The metrics to serve during startup, in the Prometheus text format. They are served without authentication, because
+   * a node cannot check credentials before it has opened its data.
    */
   metrics?: string;
-  /** Whether the node has no peers. Clients then have nowhere else to go, so `/healthz` must fail to make them wait. */
+  /**
+   * Whether the node has no peers. If so, clients have no other node to use, and `/healthz` fails during startup so
+   * that they wait until this node is ready.
+   */
   isAlone: boolean;
 }
 
@@ -46,8 +49,8 @@ export interface StartupResponder extends StartState, Closable {
 }
 
 /**
- * Starts responding on the port. `/livez` succeeds, and so does `/healthz` unless the node is alone. All other requests
- * fail with 503 and the reason.
+ * Starts responding to HTTP requests on `port` while the node is starting. `/livez` succeeds, and `/healthz` succeeds
+ * only if the node has peers. All other requests fail with 503 and a message that says what the node is doing.
  */
 export function respondWhileStarting(port: Port, options: ServerOptions, log: Log, isAlone: boolean): StartupResponder {
   const probes: Record<string, () => [status: number, body: object]> = {
@@ -73,8 +76,9 @@ export function respondWhileStarting(port: Port, options: ServerOptions, log: Lo
     });
     closeAfter(req, res);
     if (isOutputEventSource(req)) {
-      // A browser's `EventSource` gets an empty event stream, so that it reconnects. Pages from other origins must be
-      // able to read that stream too. Allowing every origin is safe, because the stream has no data.
+      // A browser's `EventSource` does not reconnect after an HTTP error, so it gets an empty event stream instead.
+      // Pages from other origins must be able to read that stream too. Allowing every origin is safe, because the
+      // stream has no data.
       res.setHeader("access-control-allow-origin", "*");
       beginEventStream(res).end();
     } else respondWithError(req, res, rpcPath.test(pathOf(req)), error);

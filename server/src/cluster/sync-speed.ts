@@ -12,7 +12,10 @@ import type { LogCounters } from "@corvo/storage";
  */
 const samplesKept = 8;
 const delayResolutionMs = 50;
-/** The main thread notices the end of a sync within two turns of its event loop. The third turn is a safety margin. */
+/**
+ * The number of event loop turns that may pass before the main thread notices that a disk sync has finished. It takes
+ * at most two turns, and the third is a safety margin.
+ */
 const turnsPerSync = 3;
 
 export interface MainThread {
@@ -42,24 +45,25 @@ export class SyncSpeed {
     const { idleShare, longestDelayMs } = this.mainThread.measure();
     if (syncs === this.before.syncs) return;
     const meanMs = (syncMsSum - this.before.syncMsSum) / (syncs - this.before.syncs);
-    // The sync time without the main thread's delays is estimated in two ways, and the larger result is used. The first
-    // scales the time by the thread's idle share. The second subtracts the event loop's delays, which also works for a
-    // thread that is never idle, as long as each turn of its event loop is short.
+    // The measured sync time includes the time until the busy main thread noticed that the sync had finished. The
+    // disk's own share is estimated in two ways, and the larger result is used. The first way multiplies the measured
+    // time by the fraction of time in which the thread was idle. The second way subtracts the event loop's delays,
+    // which also works for a thread that is never idle.
     const diskMs = Math.max(meanMs * idleShare, meanMs - turnsPerSync * longestDelayMs);
     this.samples = [...this.samples, { meanMs, diskMs }].slice(-samplesKept);
     this.before = { syncs, syncMsSum };
   }
 
-  /** The median duration of a recent sync, or 0 if there have been too few. */
+  /** The median duration of the recent disk syncs in milliseconds, or 0 if there are too few samples. */
   get typicalMs(): number {
     const sorted = this.samples.map(({ meanMs }) => meanMs).sort((a, b) => a - b);
     return sorted.length < samplesKept / 2 ? 0 : sorted[Math.floor(sorted.length / 2)];
   }
 
   /**
-   * The lowest recent sync time, without the main thread's delays, or 0 if there are too few samples. The leader
-   * compares this value with the other nodes' `typicalMs`. A minimum rises later and falls earlier than a median, so
-   * the leader does not look slower than the others when all disks slow down or recover together.
+   * The shortest recent sync time in milliseconds, excluding the main thread's delays, or 0 if there are too few
+   * samples. The leader compares this minimum with the other nodes' median (`typicalMs`). The comparison deliberately
+   * favors the leader, so that its disk does not look slower when all disks slow down or recover together.
    */
   get leastMs(): number {
     return this.samples.length < samplesKept ? 0 : Math.min(...this.samples.map(({ diskMs }) => diskMs));
@@ -75,7 +79,8 @@ export function watchEventLoop(): MainThread {
     measure() {
       const { utilization } = performance.eventLoopUtilization(before);
       before = performance.eventLoopUtilization();
-      // If the main thread was blocked for the whole period, it had no chance to record its own delay.
+      // No delay samples means that the main thread was blocked for the whole period, so the delay is treated as
+      // infinite.
       const longestDelayMs = delays.count > 0 ? delays.max / 1e6 : Number.POSITIVE_INFINITY;
       delays.reset();
       return { idleShare: 1 - (utilization || 0), longestDelayMs };

@@ -68,7 +68,7 @@ export interface BucketOptions {
   region: string;
   /** The encryption keys, each of 32 bytes. The first one encrypts, and all of them decrypt. */
   keys: readonly Uint8Array[];
-  /** Replaces the store that `url` names. Only tests set it. */
+  /** An object store to use instead of the bucket at `url`. Only tests set this field. */
   store?: ObjectStore;
 }
 
@@ -76,13 +76,13 @@ export interface BackupOptions extends BucketOptions {
   intervalMs: number;
   restoresIfEmpty: boolean;
   /**
-   * The size in bytes at which the uploaded log and the bases (full backups of a shard) are split into separate
-   * objects. No flag sets this field or `baseLogBytesMin`.
+   * The size in bytes of each object in the bucket. The uploaded Raft log and the full backups are split into objects
+   * of this size. No flag sets this field or `baseLogBytesMin`.
    */
   objectBytes: number;
   /**
-   * A new base (a full backup of a shard) is written early once the log since the previous base is larger than both
-   * that base and this number of bytes.
+   * A shard writes a full backup ahead of schedule once the Raft log has grown, since the previous full backup, by more
+   * than this many bytes and by more than the size of that backup.
    */
   baseLogBytesMin: number;
 }
@@ -111,7 +111,10 @@ export function resolveBackup(values: Values, env: Environment): BackupOptions |
   };
 }
 
-/** Checks `backup-url`, `backup-endpoint` and `backup-key`. No message quotes a value, because it may contain a secret. */
+/**
+ * Validates `--backup-url`, `--backup-endpoint` and `--backup-key`. The error messages never quote a flag's value,
+ * because the value may contain a secret.
+ */
 export function* wrongBucket(values: Values): Generator<Wrong> {
   const { "backup-url": url, "backup-endpoint": endpoint } = values;
   const isFolder = folderOf(url) !== undefined;

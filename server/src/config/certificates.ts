@@ -77,7 +77,8 @@ export function watchCertificates(
       used = found;
       log.info("reloaded the TLS certificates", { cert: files.cert });
     } catch (cause) {
-      // The certificate and the key may not match while they are being replaced. Each broken state is logged only once.
+      // Loading can fail briefly while the certificate and the key are being replaced, because they do not match. The
+      // warning is logged only once, until the files change again.
       if (found === reported) return;
       reported = found;
       log.warn("cannot load the changed TLS certificates; still using the previous ones", {

@@ -55,7 +55,8 @@ export const clusterFlags: readonly ServerFlag[] = [
     kind: "duration",
     default: `${defaultTiming.electionTimeoutMs}ms`,
     min: 500,
-    // A request waits up to 10 seconds for a leader. The timeout and the election after it must fit into that time.
+    // A request waits up to 10 seconds for a leader. This maximum ensures that the election timeout and the election
+    // itself fit into that time.
     max: 5000,
     description:
       "How long the other nodes wait without hearing from the leader before they elect a new leader. Raise it if a slow network or busy machines cause unnecessary elections.",

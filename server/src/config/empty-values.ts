@@ -1,5 +1,6 @@
-// Decides which settings may be empty. An empty value usually comes from a variable that was never set. Treating it as
-// absent could start the server without its password or TLS, in another directory, or as a new cluster.
+// Decides which settings may be empty. An empty value usually comes from a shell variable that was never set. If the
+// server treated such a value as absent, it could start without its password or TLS, use the wrong directory, or create
+// a new cluster.
 
 import type { ServerFlag } from "./flag.js";
 
@@ -12,8 +13,8 @@ export const emptyValueText = "must not be empty; give it a value, or leave it o
 const harmless = ["raft-advertise", "discover-dns-name", "otel-endpoint", "cors-origins", "log-level", "log-format"];
 
 /**
- * The flag in each key may be empty if one of the flags in its list has a value. For example, an empty `--join` is
- * accepted if `--bootstrap` is set, because the user's intent is then clear.
+ * Maps a flag to the other flags that make an empty value acceptable for it. For example, an empty `--join` is accepted
+ * if `--bootstrap` is set, because the user's intent is then clear.
  */
 const harmlessWith: Readonly<Record<string, readonly string[]>> = {
   join: ["bootstrap", "discover"],

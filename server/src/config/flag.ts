@@ -12,9 +12,9 @@ export interface ServerFlag {
   /** The default value, written as a user would type it. */
   default: string;
   description: string;
-  /** The lowest allowed value of a number, a duration in milliseconds, or a size in bytes. */
+  /** The lowest allowed value. The unit is milliseconds for a duration and bytes for a size. */
   min?: number;
-  /** The highest allowed value of a number, a duration in milliseconds, or a size in bytes. */
+  /** The highest allowed value. The unit is milliseconds for a duration and bytes for a size. */
   max?: number;
   oneOf?: readonly string[];
   /**

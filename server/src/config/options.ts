@@ -40,7 +40,7 @@ export interface ServerOptions {
   cluster: ClusterOptions;
   /** The settings of continuous backup, or undefined if it is off. */
   backup: BackupOptions | undefined;
-  /** Whether the server only shows its data, and changes nothing. */
+  /** Whether the server runs in read-only mode (`--inspect`), in which it serves its data but changes nothing. */
   inspect: boolean;
   durable: boolean;
   logBackend: "segments" | "level";
@@ -69,9 +69,9 @@ export interface ServerOptions {
   idleFetchSleepMs: number;
   connectionsMax: number;
   /**
-   * The maximum number of open sockets per shard, applied separately to webhooks, to notifications, and to incoming
-   * node connections that have not authenticated with the cluster key yet. The same limit applies to connections to
-   * `--health-bind`. No flag sets it, but it is reduced if the process has a low open file limit.
+   * The maximum number of open sockets for one purpose. Each shard applies this limit separately to webhooks, to
+   * notifications, and to incoming connections from nodes that have not authenticated yet. The limit also applies to
+   * connections to `--health-bind`. No flag sets it, but it is reduced if the process has a low open file limit.
    */
   socketsPerUseMax: number;
   /** The files for TLS. Without them, connections are not encrypted. */
@@ -88,7 +88,7 @@ export interface ServerOptions {
   /** The admin password, or an empty string if none is set. */
   adminPassword: string;
   sso: SsoSettings;
-  /** Whether remote clients are served too while authentication is off. */
+  /** Whether the server accepts remote clients, and not only local clients, while authentication is off. */
   insecureOpen: boolean;
   /** The origins that CORS allows, in the form in which browsers send them. `*` allows every origin. */
   corsOrigins: readonly string[];
@@ -103,7 +103,10 @@ export interface ServerOptions {
   };
   /** How often the time of each API key's last use is recorded. */
   keyUseIntervalMs: number;
-  /** Where spans are posted. It is empty if they are printed to stdout, and undefined if tracing is off. */
+  /**
+   * The URL to which trace spans are posted. It is empty if spans are printed to stdout, and undefined if tracing is
+   * off.
+   */
   tracesUrl: string | undefined;
   logLevel: "debug" | "info" | "warn" | "error";
   logFormat: "text" | "json";
@@ -143,7 +146,7 @@ export class OptionError extends Error {
   constructor(
     readonly flag: string,
     message: string,
-    /** The errors of the other invalid settings. */
+    /** The errors for any further invalid settings, which are reported together with this error. */
     others: readonly OptionError[] = [],
   ) {
     super([`--${flag}: ${message}`, ...others.map((other) => other.message)].join("\n"));
@@ -181,8 +184,8 @@ export function resolveServerOptions(
     durable: values.durable === "true",
     logBackend: store === "level" ? "level" : "segments",
     snapshotThresholdEntries: int("snapshot-threshold"),
-    // If the user sets only --snapshot-threshold, no minimum log size applies, so that snapshots follow that number of
-    // entries.
+    // If the user sets `--snapshot-threshold` but not `--snapshot-log-min`, no minimum log size applies. The number of
+    // log entries alone then decides when a snapshot is taken.
     snapshotLogBytesMin:
       named.has("snapshot-threshold") && !named.has("snapshot-log-min") ? 0 : int("snapshot-log-min"),
     logSegmentBytes: int("log-segment-size"),
@@ -294,12 +297,15 @@ function readValues(
 }
 
 /**
- * The lowest allowed `--max-memory` per shard. A shard allocates its in-memory tables in large pages, which count
- * against the memory limit even after all jobs have finished.
+ * The lowest allowed `--max-memory` per shard, in MiB. A shard allocates memory for its tables in large pages, and
+ * those pages still count towards the limit after all jobs have finished.
  */
 const shardMemoryMiBMin = 12;
 
-/** Returns an error if `--max-memory` is so low that the pages allocated for a single job could fill it permanently. */
+/**
+ * Returns an error if `--max-memory` is too low for the number of shards. With such a limit, the memory that a shard
+ * allocates for its first job could leave the server permanently full.
+ */
 function wrongMemory(values: Record<string, string>): [flag: string, why: string][] {
   const bytes = Number(values["max-memory"]);
   const minMiB = shardMemoryMiBMin * Number(values["raft-shards"]);

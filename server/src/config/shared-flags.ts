@@ -18,8 +18,8 @@ const names = `
   .split(/\s+/);
 
 /**
- * Longer flag values are shortened, because all shared flags must fit into the first message that a node sends when it
- * connects to another node.
+ * A shared flag's value is shortened if it has more than this many bytes, because all shared flags must fit into the
+ * first message that a node sends when it connects to another node.
  */
 const valueBytesMax = 80;
 

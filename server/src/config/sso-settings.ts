@@ -19,12 +19,13 @@ export interface SsoSettings {
   /** The name of the claim that lists a user's groups, or a path such as `realm_access.roles`. */
   groupClaim: string;
   /**
-   * The name of the token claim that gives a user's role if the token has no `corvo_role` claim, or an empty string.
+   * The name of the token claim that holds a user's role. It is used if the token has no `corvo_role` claim. An empty
+   * string means that there is no such fallback.
    */
   roleClaim: string;
   /**
-   * The name of the token claim that gives a user's namespace if the token has no `corvo_namespace` claim, or an empty
-   * string.
+   * The name of the token claim that holds a user's namespace. It is used if the token has no `corvo_namespace` claim.
+   * An empty string means that there is no such fallback.
    */
   namespaceClaim: string;
   /** The roles that each group grants, in the form that `readGrant` parses. */
@@ -72,7 +73,9 @@ export function readGroupRolesJson(json: string): Record<string, string[]> {
   );
 }
 
-/** Parses the group roles of a flag, which can be JSON or a list such as `admins=admin,mail=operator@acme`. */
+/**
+ * Parses a flag that maps groups to roles. The value can be JSON or a list such as `admins=admin,mail=operator@acme`.
+ */
 export function readGroupRoles(text: string): Record<string, string[]> {
   if (text.trim().startsWith("{")) return readGroupRolesJson(text);
   const roles: Record<string, string[]> = {};
@@ -107,7 +110,8 @@ export function withStored(flags: SsoSettings, stored: SetSsoSettingsRequest | u
   const provider = stored.provider === "oidc" && {
     issuer: stored.oidcIssuerUrl,
     clientId: stored.oidcClientId,
-    // The secret is sent to the issuer, so it is dropped if the stored issuer differs from the one in the flags.
+    // The client secret from the flags belongs to the issuer in the flags. If the stored settings name a different
+    // issuer, the secret is dropped so that it is never sent to that issuer.
     clientSecret: stored.oidcIssuerUrl === flags.issuer ? flags.clientSecret : "",
     cliClientId: stored.oidcClientId === flags.clientId ? flags.cliClientId : stored.oidcClientId,
   };

@@ -1,5 +1,6 @@
-// Keeps the forecast for this node's disk up to date. All shards share the disk, so they are measured together. The rates are
-// saved in a file, so that a restart does not end an alert.
+// Keeps the forecast of when this node's disk will be full up to date. All shards share the disk, so they are measured
+// together. The growth rates are saved in a file, so that a restart does not reset the forecast and clear an active
+// alert.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { create } from "@bufbuild/protobuf";
@@ -16,7 +17,10 @@ import { DiskGrowth, type DiskMeasurement, type GrowthHistory } from "./disk-gro
 const fileName = "disk-growth";
 const measureEveryMs = 10_000;
 const measurementsPerSave = 30;
-/** The search index has a write-ahead log of up to this size, however few jobs there are. */
+/**
+ * The part of the search index's size that does not depend on the number of jobs. The index's write-ahead log can reach
+ * this size even with very few jobs.
+ */
 const fixedIndexBytes = 32 * 1024 * 1024;
 
 export async function forecastDisk(node: NodeDeps): Promise<Closable> {

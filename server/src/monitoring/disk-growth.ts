@@ -17,7 +17,7 @@ const trends = [
   { spanMs: dayMs, horizonMs: 14 * dayMs },
   { spanMs: 3 * hourMs, horizonMs: dayMs },
 ];
-/** A forecast needs this many measurements, which take five minutes. */
+/** No forecast is made until there are this many measurements, which takes five minutes. */
 const measurementsMin = 30;
 /**
  * Growth caused by other programs counts only after this many measurements (one hour), because their files are often
@@ -25,14 +25,14 @@ const measurementsMin = 30;
  */
 const measurementsMinForOthers = 360;
 /**
- * If finished jobs shrink by more than this fraction between two measurements, the drop is treated as a one-time
- * cleanup and left out of the growth rate.
+ * If the total size of finished jobs drops by more than this fraction between two measurements, the drop is treated as
+ * a one-time cleanup and left out of the growth rate.
  */
 const cleanupShare = 0.1;
 
 /** The state of a disk at one moment. All sizes are in bytes. */
 export interface DiskMeasurement {
-  /** A monotonic time. */
+  /** When the measurement was taken, in milliseconds on the monotonic clock. */
   atMs: number;
   freeBytes: number;
   /** For each queue: the size of its finished jobs, their retention period, and their size limit (0 for no limit). */
@@ -55,8 +55,8 @@ export interface Forecast {
 }
 
 /**
- * One exponentially decaying sum for each entry of `trends`. Dividing such a sum by the matching sum of elapsed times
- * gives a rate.
+ * The running sums behind one moving average, with one sum for each entry of `trends`. Older values in a sum decay
+ * exponentially. To get a growth rate, divide a sum of bytes by the corresponding sum of elapsed time.
  */
 type Sums = number[];
 
@@ -64,7 +64,7 @@ type Sums = number[];
 export interface GrowthHistory {
   measurements: number;
   totals: Partial<Record<"elapsedMs" | Forecast["cause"], Sums>>;
-  /** The bytes of the jobs that have finished in each queue. */
+  /** For each queue, the running sums of the bytes that newly finished jobs have added. */
   arrivals: Record<string, Sums>;
 }
 
@@ -95,8 +95,9 @@ export class DiskGrowth {
       unfinished: add(totals.unfinished, now.unfinishedBytes - last.unfinishedBytes),
       other: add(totals.other, now.otherBytes - last.otherBytes),
     };
-    // Estimate each queue's arrivals from its increase in size. Expired jobs are deleted in occasional large groups, so
-    // most measurements are not distorted by deletions.
+    // The bytes that newly finished jobs add to a queue are estimated from the increase in the queue's stored size.
+    // Deletions would distort that estimate, but old jobs are deleted in occasional large batches, so most measurements
+    // are unaffected.
     history.arrivals = {};
     for (const [key, { bytes }] of now.queues)
       history.arrivals[key] = add(arrivals[key], Math.max(0, bytes - (last.queues.get(key)?.bytes ?? 0)));
@@ -115,14 +116,16 @@ export class DiskGrowth {
   private follow(trend: number, now: DiskMeasurement): Forecast {
     const { measurements, totals, arrivals } = this.history;
     const rate = (sums: Sums | undefined): number => (sums?.[trend] ?? 0) / totals.elapsedMs![trend];
-    // Finished jobs can grow by this many bytes until retention or a size limit stops them.
+    // `room` is the number of bytes by which finished jobs can still grow before the retention period or a size limit
+    // caps them.
     let room = 0;
     for (const [key, { bytes, keepMs, maxBytes }] of now.queues)
       room += Math.max(0, Math.min(rate(arrivals[key]) * keepMs, maxBytes || Infinity) - bytes);
     room = Math.min(room, (now.finishedBytesMax || Infinity) - finishedBytes(now));
 
     const finished = room > 0 ? now.overhead * Math.max(0, rate(totals.finished)) : 0;
-    // This rate is negative while a backlog shrinks, because the payloads then count as finished jobs instead.
+    // The growth rate of unfinished jobs can be negative. While a backlog shrinks, its payloads move from the
+    // unfinished total to the finished total.
     const unfinished = rate(totals.unfinished);
     const other = measurements < measurementsMinForOthers ? 0 : Math.max(0, rate(totals.other));
     const total = Math.max(0, finished + unfinished + other);

@@ -14,9 +14,9 @@ import { detach } from "../util/uncaught.js";
 
 export const archiveRunbook = "docs/operations/troubleshooting.md#records-in-the-archive-are-damaged";
 
-/** The most job IDs that one log line lists. */
+/** The maximum number of job IDs in one log line. */
 const loggedJobsMax = 200;
-/** The most job IDs that the cluster status lists. */
+/** The maximum number of job IDs in the cluster status. */
 const statusJobsMax = 20;
 const searchMsMax = 5000;
 const requester = { client: "archive repair", isGone: () => false };
@@ -60,8 +60,8 @@ export class ArchiveHealth {
   }
 
   /**
-   * Returns the ID of the damaged job with this sequence number. A job ID also encodes the job's creation time, and
-   * that part is zero if the time is unknown.
+   * Returns the ID of the damaged job with this sequence number. A job ID encodes the creation time and the sequence
+   * number. If the real ID cannot be found, this returns an ID whose creation time is zero.
    */
   idOf(seq: number): string {
     return this.opened.replica.engine.idOfUnfinished(seq) ?? this.ids.get(seq) ?? formatJobId(0, seq);

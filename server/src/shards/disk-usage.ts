@@ -60,15 +60,16 @@ function archiveUsage({ archive, replica }: Shard): Pick<DiskUsage, "unfinished"
   const { unfinishedBytes, finishedBytes } = replica.engine.archiveUsage;
   const liveBytes = unfinishedBytes + finishedBytes;
   const reclaimable = Math.max(0, sumOver(archive.segments(), (number) => archive.storedBytes(number)) - liveBytes);
-  // Indexes and partly used blocks take up the rest of the archive's files. This overhead is split between unfinished
-  // and finished jobs in proportion to their sizes.
+  // The archive's files also contain indexes and partly used blocks. `scale` spreads this overhead over unfinished and
+  // finished jobs in proportion to their sizes.
   const scale = liveBytes === 0 ? 0 : Math.max(1, (archive.bytes - reclaimable) / liveBytes);
   return { unfinished: Math.round(scale * unfinishedBytes), finished: Math.round(scale * finishedBytes), reclaimable };
 }
 
 async function measureFiles(dataDir: string, { stores }: Shard): Promise<FileUsage> {
   const logFiles = await allocatedIn(join(dataDir, "log"));
-  // Log files are filled with zeros in advance, and that part counts as reserved space.
+  // Log files are preallocated with zeros. Only the part that holds entries counts as `log`, and the rest counts as
+  // `reserved`.
   const log = Math.min(logFiles, stores.log.bytes);
   return {
     log: log + (await allocatedIn(join(dataDir, "log-level"))),

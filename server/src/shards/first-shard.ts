@@ -1,6 +1,6 @@
-// Shard 0 stores what all shards need: keys, roles, sessions, and the shard of each namespace. Every node reads these from
-// its own replica of shard 0, which can lag behind. This file bounds that lag, so that a revoked key stops working on all
-// nodes within 5 s.
+// Shard 0 stores the data that all shards need: API keys, roles, sessions, and the assignment of namespaces to shards.
+// Every node reads this data from its own replica of shard 0, which can lag behind the leader. This file limits that
+// lag, so that a revoked key stops working on all nodes within 5 seconds.
 import { sleep, type Verb } from "@corvo/protocol";
 import type { Cluster, Leader } from "../cluster/cluster.js";
 import { LeaderLease } from "../cluster/leader-lease.js";
@@ -10,8 +10,8 @@ import { ReadRounds } from "../cluster/read-rounds.js";
 /** Within this time, a change in shard 0 takes effect on every node that is still serving requests. */
 export const lagMsMax = 5000;
 /**
- * Each time this node catches up with shard 0, its replica counts as current for `leaseMs`. That is a second less than
- * `lagMsMax`, because requests in progress are checked for revoked keys only once a second.
+ * Each time this node catches up with the leader of shard 0, its replica counts as current for `leaseMs`. That is one
+ * second less than `lagMsMax`, because it can take another second to stop a running request whose API key was revoked.
  */
 const leaseTimes = { leaseMs: lagMsMax - 1000, renewMs: 500 };
 const catchUpMsMax = 500;
@@ -84,14 +84,15 @@ export class DependentCluster implements Cluster {
     return this.own.takesWrites && this.first.isCurrent;
   }
   get leadsUntilMs(): number {
-    // After an interrupted join, shard 0 can have peers while this shard has none. This shard then needs no lease of
-    // its own.
+    // If a join was interrupted, shard 0 can have peers while this shard has none. No other node can then become this
+    // shard's leader, so only the lease on shard 0 limits the time.
     return Math.min(this.own.hasPeers ? this.own.leadsUntilMs : Number.POSITIVE_INFINITY, this.first.currentUntilMs);
   }
 
   /**
-   * Whether this node may have missed changes to API keys while this shard still has a leader. The node must not serve
-   * stale reads then, because a revoked key could read data that was written after its revocation.
+   * Whether this shard has a leader while this node's replica of shard 0, which holds the API keys, may be outdated.
+   * The node must not serve stale reads then. This shard still receives new data, so a key whose revocation the node
+   * has missed could read data that was written after the revocation.
    */
   get hasOutdatedKeys(): boolean {
     return this.own.leader !== undefined && !this.first.isCurrent;

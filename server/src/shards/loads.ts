@@ -1,6 +1,6 @@
-// Measures the load of each shard in events per second, for operators who choose the shard of a new namespace. Events
-// reflect the work better than commands, because one command can have thousands of jobs. Every node applies every
-// shard, so all nodes see about the same numbers.
+// Measures the load of each shard in events per second, which helps operators choose a shard for a new namespace.
+// Events reflect the work better than commands do, because one command can affect thousands of jobs. Every node has a
+// replica of every shard, so all nodes see about the same numbers.
 import { type Clock, repeat } from "@corvo/protocol";
 import { RateMeter } from "../cluster/node-reports.js";
 

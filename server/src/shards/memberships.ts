@@ -16,7 +16,8 @@ import { voteDuringRepair } from "./vote-during-repair.js";
 type Found = readonly (ClusterFile | undefined)[];
 
 /**
- * Returns the cluster file of each shard, after joining or rejoining where necessary. Joining shard 0 joins all shards.
+ * Returns the cluster file of each shard. If necessary, this node first joins or rejoins the cluster. A node sends its
+ * join request only for shard 0, and the leader then adds it to all shards.
  */
 export async function findClusters(
   options: ServerOptions,
@@ -41,9 +42,9 @@ export async function findClusters(
 }
 
 /**
- * Creates the cluster file of a shard that has neither data nor a cluster file, by adapting another shard's file. This
- * happens when this node has just joined the cluster through shard 0. It also happens when the shard has lost its data,
- * which `findCluster` then detects.
+ * Creates the cluster file for a shard that has neither data nor a cluster file, by copying another shard's file and
+ * adjusting the ports. This is needed after this node has joined a cluster, because joining writes only the file of
+ * shard 0. It is also needed if the shard has lost its data, which `findCluster` then detects.
  */
 async function deriveClusterFile(options: ServerOptions, shard: number): Promise<void> {
   const dirOf = (one: number): string => optionsOfShard(options, one).dataDir;

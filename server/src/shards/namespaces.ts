@@ -15,7 +15,10 @@ export class NamespaceShards {
   /** The assignments that are in progress, so that concurrent calls for a new namespace share one command. */
   private readonly placing = new Map<string, Promise<RpcError | undefined>>();
 
-  /** `firstCopy` is undefined unless there are several shards and this node can have peers. */
+  /**
+   * `firstCopy` tracks whether this node's replica of shard 0 is current. It is undefined if there is only one shard,
+   * or if this node cannot have peers.
+   */
   constructor(
     private readonly shards: Shards,
     private readonly firstCopy: FirstShardCopy | undefined,

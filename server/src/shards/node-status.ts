@@ -17,7 +17,10 @@ function isEverywhere(groups: readonly GroupFacts[], name: string, holds: (node:
   });
 }
 
-/** Returns one row for each node, which summarizes it over all shards. `state` is the role to show for this node. */
+/**
+ * Returns one row of the cluster status for each node, which combines that node's status in all shards. `state` is the
+ * role to show for the local node.
+ */
 export function nodeRows(
   deps: Pick<NodeDeps, "membership" | "shards" | "clock" | "options" | "reports">,
   state: string,
@@ -25,7 +28,7 @@ export function nodeRows(
   const { membership, options, reports } = deps;
   const [{ raft, replica }] = deps.shards;
   const own = {
-    // The applied index is that of shard 0, as in the other nodes' reports.
+    // This node reports the applied index of shard 0, because that is what the other nodes report too.
     ...reports.ofSelf(replica.engine.appliedIndex, deps.clock.nowMs()),
     ...membership?.copyProgress,
   };

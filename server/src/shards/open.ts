@@ -1,5 +1,5 @@
 // Opens and starts all shards of a node. The files of every shard are opened before any shard starts, so that a missing
-// directory is noticed before a log grows.
+// shard directory is detected before any shard writes to its log.
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -47,8 +47,9 @@ export async function openShards(given: ShardsToOpen): Promise<{ shards: Shards;
     await all(opened.map((one) => one.close()));
   };
   try {
-    // Shard 0 is created first, and no shard writes a log entry until all shards exist. So data has been lost if shard
-    // 0 is empty while another shard is not, or if shard 0 has entries while another shard is empty.
+    // Detect a lost shard directory. On the first start, shard 0 is created first, and no shard writes a log entry
+    // until all shards exist. Data has therefore been lost if shard 0 is empty while another shard is not, or if shard
+    // 0 has entries while another shard is empty.
     const isEmpty = opened.map((_, shard) => hasNothing(given, shard));
     if (isEmpty[0] && isEmpty.includes(false)) throw lost(0);
     await inShard(0, first.open({ cluster: clusterOptionsOf(0) }));
@@ -145,7 +146,10 @@ export interface ShardOptions {
   log: Log;
   /** Logs a fatal error and exits the process. */
   onFatal: (cause: unknown, message?: string) => void;
-  /** Runs before a shard without a cluster file is opened. It can turn copied snapshots into a data directory. */
+  /**
+   * Called before a shard that has no cluster file is opened. The callback can build the shard's data directory from
+   * snapshots that an operator has copied there.
+   */
   prepareDirectory?: (options: ServerOptions, log: Log) => Promise<void>;
 }
 
@@ -212,8 +216,8 @@ class ShardOpener {
   }
 
   /**
-   * Makes this shard follow the engine level (the version of the state machine's behavior) of shard 0, which the
-   * function `level` returns.
+   * Makes this shard use the same engine level (the version of the state machine's behavior) as shard 0. The function
+   * `level` returns the current level of shard 0.
    */
   follow(level: () => number): void {
     this.firstLevel = level;

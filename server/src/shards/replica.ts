@@ -1,4 +1,4 @@
-// Starts the replica of one shard, and translates the server's options and log into what the replica package expects.
+// Starts the replica of one shard, and adapts the server's options and logger to what `@corvo/replica` expects.
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { refuse } from "@corvo/protocol";
@@ -99,7 +99,8 @@ export async function startReplica(
     },
     onRaftLog: (level, text) => (level >= 2 ? log.warn(text) : log.debug(text)),
   });
-  // The whole log is kept until the continuous backup has found out which entries the bucket already has.
+  // With continuous backup, log entries must not be deleted before they are uploaded. The backup does not know yet
+  // which entries the bucket already has, so the whole log is kept for now.
   if (options.backup) opened.snapshotter.backedUpIndex = 0;
   // Job leases do not expire until the server accepts connections. Workers cannot renew their leases before then, and
   // the other shards and the search index may take a long time to open.

@@ -63,7 +63,8 @@ async function hasEntry(log: LogStore, index: number, term: number): Promise<boo
     if (index >= log.firstIndex && index <= log.lastIndex)
       for await (const [entry] of log.read(index, index)) return entry.term === term;
   } catch {
-    // The entry may have been deleted during the read. If it is damaged instead, the search index is rebuilt.
+    // A read fails if the entry was just compacted away, and the check below then returns true. If the entry is damaged
+    // instead, the check returns false, and the search index is rebuilt.
   }
   return index < log.firstIndex;
 }

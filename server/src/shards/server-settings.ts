@@ -27,9 +27,9 @@ export class ServerSettings {
   }
 
   /**
-   * Proposes the current server-wide settings to each shard that this node leads and whose copy is outdated. Call it
-   * after any shard has applied a log entry. A new leader starts serving at the moment it applies an entry, so this
-   * call puts the settings in its log ahead of any client's command.
+   * Proposes the current server-wide settings to each shard that this node leads and whose copy is outdated. Call this
+   * after any shard has applied a log entry. A new leader accepts commands only after it has applied an entry, so the
+   * settings reach its log before any client's command does.
    */
   applied(): void {
     for (const shard of this.others) this.update(shard);
@@ -37,8 +37,8 @@ export class ServerSettings {
   }
 
   /**
-   * Resolves when all shards have the current settings. It waits at most `lagMsMax` for a shard without a leader,
-   * because after that time any new leader of the shard already knows the settings.
+   * Resolves when all shards have the current settings, or after `lagMsMax` at the latest. A shard without a leader can
+   * take longer, but by then any node that becomes its leader already has the settings in its replica of shard 0.
    */
   async whenCopied(): Promise<void> {
     const version = versionIn(this.shards[0]);

@@ -24,7 +24,7 @@ export function sumOver<T>(parts: readonly T[], read: (part: T) => number): numb
 export interface Backup {
   /** Returns the next piece of the backup, or undefined at its end. */
   next(): Promise<Uint8Array | undefined>;
-  /** Reports whether the backup so far leaves out damaged records that a repair may still restore. */
+  /** Reports whether the backup has so far skipped any damaged records that may still be repaired. */
   omitsRepairable(): boolean;
   close(): Promise<void>;
 }
@@ -32,7 +32,7 @@ export interface Backup {
 export interface ShardObserver {
   /** Called after the shard has applied an entry, with the arguments of `Replica.onApplied`. */
   applied(index: number, commands: number, waitedMs: number, applyMs: number): void;
-  /** Reports the duration of a sync of the log. */
+  /** Called after each sync of the Raft log to disk, with the sync's duration in milliseconds. */
   synced(ms: number): void;
 }
 
@@ -70,8 +70,9 @@ export class Shard {
    */
   isRefillPaused = false;
   /**
-   * Removes the text that events, webhook deliveries and audit records have copied from jobs that are now deleted. This
-   * callback is set once all shards are open. Until then, the leader postpones erasing deleted jobs from the disk.
+   * Events, webhook deliveries and audit records can contain text that was copied from a job. This callback removes
+   * such text for jobs that have been deleted. It is set once all shards are open, and until then the leader postpones
+   * erasing deleted jobs from the disk.
    */
   eraseQuotes: (() => Promise<void>) | undefined;
   private readonly stopRefilling: () => void;

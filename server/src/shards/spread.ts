@@ -15,7 +15,10 @@ const checkMs = 1000;
  * brief problem causes no transfer.
  */
 const checksInRow = 3;
-/** Calls wait during a transfer of leadership, so a failed transfer is not retried sooner than this. */
+/**
+ * How long to wait before retrying a failed leadership transfer. The pause is needed because each attempt blocks client
+ * requests.
+ */
 const pauseAfterFailureMs = 30_000;
 
 export interface Move {

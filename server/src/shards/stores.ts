@@ -74,7 +74,7 @@ async function openFiles(
         reason: lostEnd,
       },
     );
-  // With --durable=false, responses do not wait for the disk.
+  // With `--durable=false`, the server responds before a write is on disk, so a lost write may have been acknowledged.
   const acknowledged = options.durable ? "was never acknowledged" : "may have been acknowledged";
   if (cut)
     log.warn(`removed an incomplete record from the end of the log; the write was interrupted and ${acknowledged}`, {

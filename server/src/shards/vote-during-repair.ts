@@ -61,7 +61,8 @@ async function openVoters(voters: Closers, { options, shard: waiting, port, log,
       await openVoter(voter, optionsOfShard(options, shard), { shard, port, log, damaged });
       voters.add(voter);
     } catch (cause) {
-      // A warning is enough, because the error recurs when the shard is opened normally.
+      // The error is only logged as a warning here, because it occurs again, and is handled, when the shard is opened
+      // normally.
       log.warn("a shard cannot take part in elections while another shard is waiting for repair", {
         shard,
         error: (cause as Error).message,

@@ -1,4 +1,4 @@
-// Translates those of codeQ's settings that have an equivalent in Corvo into server flags and OpenTelemetry variables.
+// Translates codeQ's settings into Corvo's server flags and OpenTelemetry variables, wherever Corvo has an equivalent.
 
 import { isTrue, type SettingValues } from "./setting-values.js";
 

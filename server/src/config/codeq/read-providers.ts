@@ -5,9 +5,9 @@ import type { CodeqSettings, ProviderSettings } from "./settings.js";
 export type Providers = Pick<CodeqSettings, "producer" | "worker">;
 
 /**
- * Returns the token providers for producers and for workers. A provider is read from a pair of settings such as
- * `producerAuthProvider` and `producerAuthConfig`, whose configuration can be an object or JSON text. Without that
- * pair, the JWKS settings are used.
+ * Returns the settings for verifying the tokens of producers and of workers. Each provider is read from a pair of codeQ
+ * settings, such as `producerAuthProvider` and `producerAuthConfig`. The second setting can be an object or JSON text.
+ * If the pair is not set, codeQ's JWKS settings are used.
  */
 export function readProviders(value: (name: string) => unknown, clockSkewMs: number, notices: string[]): Providers {
   const text = (name: string): string => String(value(name) ?? "").trim();

@@ -165,7 +165,10 @@ function rateLimits(value: unknown): CodeqSettings["rateLimit"] {
 
 const closed: StreamAddress = { host: "", port: 0, required: false };
 
-/** Parses a stream's address, which is `host:port`, `:port` or `off`. Returns undefined for any other text. */
+/**
+ * Parses the listen address of a codeQ gRPC stream, which is `host:port`, `:port` or `off`. Returns undefined for any
+ * other text.
+ */
 function address(text: string): StreamAddress | undefined {
   if (text === "off") return closed;
   const match = /^(.*):(\d{1,5})$/.exec(text);
@@ -175,8 +178,8 @@ function address(text: string): StreamAddress | undefined {
 }
 
 /**
- * Returns the settings with codeQ's default ports for any gRPC stream that has no address: 9091 for workers and 9092
- * for producers. The default ports are not opened if the server has no codeQ settings or listens on a random port.
+ * Fills in codeQ's default port for each gRPC stream that has no address: 9091 for workers and 9092 for producers. The
+ * defaults are not applied if the server has no codeQ settings, or if its HTTP port is chosen at random (port 0).
  */
 export function withStreams(settings: CodeqSettings, { host, port }: { host: string; port: number }): CodeqSettings {
   if (settings === codeqDefaults) return settings;

@@ -45,12 +45,18 @@ export interface CodeqSettings {
   allowedClockSkewMs: number;
   defaultLeaseSeconds: number;
   maxAttemptsDefault: number;
-  /** With `codeq`, a NACK or an expired lease counts as an attempt, in addition to the delivery itself. */
+  /**
+   * Decides what counts towards a job's maximum number of attempts. With `deliveries`, each delivery counts once. With
+   * `codeq`, a NACK or an expired lease counts as a further attempt, in addition to the delivery itself.
+   */
   attemptCounting: "deliveries" | "codeq";
   backoffPolicy: BackoffPolicy;
   backoffBaseSeconds: number;
   backoffMaxSeconds: number;
-  /** The secret that signs callbacks and notifications. If it is empty, they have no codeQ signature. */
+  /**
+   * The secret for signing webhook callbacks and notifications. If the secret is empty, they are sent without codeQ's
+   * signature.
+   */
   webhookHmacSecret: string;
   resultWebhookMaxAttempts: number;
   resultWebhookBaseBackoffSeconds: number;

@@ -1,6 +1,6 @@
-// Detects cluster problems for the server's log, as this node sees them. Every shard has its own Raft group, but a
-// fault nearly always affects all shards. Each problem is therefore reported once for a node or for the cluster, and
-// lists shards only if some shards are unaffected.
+// Detects cluster problems, as this node sees them, so that they can be logged. Every shard has its own Raft group, but
+// a fault nearly always affects all shards. Each problem is therefore reported once, instead of once per shard. The log
+// line lists the affected shards only if some shards are unaffected.
 import type { GroupFacts, NodeInGroup } from "../../cluster/group-facts.js";
 import type { SettingDifference } from "../../cluster/settings.js";
 import type { Log } from "../../util/log.js";
@@ -18,7 +18,10 @@ const startMs = 30_000;
 /** A node that was shut down cleanly has this long to restart before it is reported as unreachable. */
 const restartMs = 60_000;
 const catchUpMs = 15_000;
-/** A clock that differs by more than this is reported. Synchronized clocks differ by much less. */
+/**
+ * A warning is logged if this node's clock differs from the other nodes' clocks by more than this. Synchronized clocks
+ * differ by much less.
+ */
 const clockOffsetMsMax = 1000;
 
 const shardsWhere = (groups: readonly GroupFacts[], holds: (group: GroupFacts) => boolean): number[] =>
@@ -96,8 +99,8 @@ export function* nodes(read: Groups, self: string): Generator<Condition> {
         },
       };
 
-    // This node's own repair is skipped here. A damaged node restarts during its repair, so it logs the repair
-    // separately.
+    // Only other nodes are reported as being repaired. If this node is damaged, it restarts during its repair and logs
+    // that repair elsewhere.
     const rejoining = node === self ? [] : where(({ rejoining }) => rejoining);
     if (rejoining.length > 0)
       yield {
@@ -131,8 +134,8 @@ export function* differentSettings(differences: readonly SettingDifference[]): G
 }
 
 /**
- * Reports a clock that differs from the other nodes' clocks. Log entries get the time of the majority, so a wrong clock
- * only affects local things such as this node's log lines.
+ * Reports a problem if this node's clock differs from the other nodes' clocks. Raft log entries take their timestamps
+ * from the majority's clocks, so one wrong clock affects only local times, such as those in this node's log messages.
  */
 export function* wrongClock(offsetMs: number): Generator<Condition> {
   if (Math.abs(offsetMs) > clockOffsetMsMax)

@@ -1,6 +1,6 @@
-// A condition is a problem that lasts for a while, such as a node that is down or a full disk. The other files in this folder
-// only say which conditions hold right now. This one turns that into one log line when a condition starts and one when it is
-// over, and keeps the log short when a condition comes and goes or affects thousands of queues.
+// A condition is a problem that lasts for a while, such as a node that is down or a full disk. The other files in this
+// folder detect which conditions hold right now. This file logs one line when a condition starts and another when it is
+// over. It also limits the logging when a condition comes and goes, or affects thousands of queues.
 
 import type { Log } from "../../util/log.js";
 import { durationText } from "../../util/times.js";
@@ -66,14 +66,17 @@ const subjectsMax = 20;
 export class ConditionLog {
   private readonly tracked = new Map<string, Tracked>();
   /**
-   * The time at which each recently ended condition was logged as over. It is used to detect flapping, and is dropped
-   * after `flappingMs`.
+   * The time at which each recently ended condition was logged as over. This is used to detect a condition that keeps
+   * coming back. Each entry is dropped after `flappingMs`.
    */
   private readonly endedMs = new Map<string, number>();
 
   constructor(private readonly log: Log) {}
 
-  /** Call it regularly with all conditions that hold. `nowMs` is monotonic time. */
+  /**
+   * Logs the conditions that have started or ended. Call this regularly, with all conditions that currently hold in
+   * `present`. `nowMs` is monotonic time.
+   */
   update(present: readonly Condition[], nowMs: number): void {
     for (const [key, atMs] of this.endedMs) if (nowMs - atMs > flappingMs) this.endedMs.delete(key);
     const holding = this.limited(present);

@@ -1,5 +1,5 @@
-// Conditions of a node that cannot keep up with its work. The overload message starts with the words that Corvo 0.3 logs,
-// so that existing log alerts keep working.
+// Detects when a node cannot keep up with its work. The log message about overload starts with the same words as in
+// Corvo 0.3, so that existing log alerts keep working.
 import type { Replica } from "@corvo/replica";
 import type { View } from "@corvo/view";
 import { sumOver } from "../../shards/shard.js";
@@ -10,7 +10,7 @@ interface Observed {
   view: Pick<View, "overflows" | "lag"> | undefined;
 }
 
-/** Expired leases and scheduled jobs are reported when they are overdue by more than this. */
+/** A problem is logged if the server is more than this late in handling an expired lease or a scheduled job. */
 const lateMs = 5000;
 const quietMs = 10_000;
 
@@ -69,7 +69,7 @@ function* stalled(overdueMs: number, starts: string, ends: string): Generator<Co
   if (overdueMs <= lateMs) return;
   const error = `overdue for ${Math.round(overdueMs / 1000)} s because nothing can be written to the log; check the disk`;
   const facts = { error, runbook: "docs/operations/troubleshooting.md#the-scheduler-is-stalled" };
-  // `delayMs: 1` requires two checks in a row. After the process was suspended, all work looks overdue at the first
-  // check, but is done before the second.
+  // With `delayMs: 1`, the problem is logged only if two checks in a row find it. This avoids a false alarm after the
+  // process was suspended, when all work looks overdue at the first check but is done before the second.
   yield { starts, ends, level: "error", facts, ageMs: overdueMs, delayMs: 1 };
 }

@@ -1,4 +1,5 @@
-// Conditions of this node's disk and memory. All shards share both, so each condition exists once per node.
+// Detects problems with this node's disk and memory. All shards share the disk and the memory, so each problem is
+// reported once per node.
 import type { NodeDeps } from "../../shards/deps.js";
 import { sumOver } from "../../shards/shard.js";
 import type { Condition } from "./condition-log.js";
@@ -6,7 +7,10 @@ import type { Condition } from "./condition-log.js";
 type Observed = Pick<NodeDeps, "shards" | "options" | "reports" | "diskUsage" | "clock" | "namespaces">;
 
 const mebibyte = 1024 * 1024;
-/** Disk space is low when less than this is free, and also less than `lowShare` of the disk. */
+/**
+ * Disk space counts as low if the free space is below this many bytes and also below the fraction `lowShare` of the
+ * disk's size.
+ */
 const lowBytes = 2048 * mebibyte;
 const lowShare = 0.2;
 const hangingMs = 3000;
@@ -108,8 +112,8 @@ export function* memory({ shards, options, namespaces }: Observed): Generator<Co
       ends: "memory is available again; accepting new jobs",
       ...{ level: "warn", facts: facts(causes), whyUnknown },
     };
-  // A namespace reaches its limit when it uses as much memory as is still free. That cannot happen before half of the
-  // total memory is in use.
+  // A namespace may use at most as much memory as is still free. No namespace can reach that limit while less than half
+  // of the total memory is in use, so the check is skipped then.
   if (2 * usedBytes <= options.memoryBytesMax) return;
   const names = namespaces.byShard();
   if (names.flat().length < 2) return;

@@ -1,4 +1,4 @@
-// Checks once a second for everything that an operator must know about, and logs it.
+// Checks once a second for problems that an operator must know about, and logs them.
 
 import { repeat } from "@corvo/protocol";
 import { groupFacts } from "../../cluster/group-facts.js";

@@ -14,7 +14,10 @@ export interface QueueWatchDeps extends Pick<RpcDeps, "replica" | "clock" | "log
   readonly workers: WorkerRegistry;
 }
 
-/** A server can have 100,000 queues, so each check continues where the previous one stopped. */
+/**
+ * Each check examines at most this many queues, because a server can have 100,000 queues. The next check continues
+ * where the previous check stopped.
+ */
 const queuesPerCheck = 500;
 /**
  * A queue must lack workers for this long before it is reported, because workers need time to reconnect after a restart
@@ -82,7 +85,8 @@ export class ExpiredLeases {
       const { engine } = deps.replica;
       const { events } = engine;
       let [seenSeq, seenCount] = [events.lastSeq, engine.eventsOf("reclaimed")];
-      // This runs after every log entry, so it reads events only if a lease has expired.
+      // This callback runs after every log entry and must be cheap, so it reads the new events only if the count of
+      // expired leases has risen.
       deps.events.onEntry(() => {
         const count = engine.eventsOf("reclaimed");
         if (count > seenCount && deps.replica.serving) this.read(deps, seenSeq);

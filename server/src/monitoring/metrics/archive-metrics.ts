@@ -1,4 +1,4 @@
-// The metrics of the archive's background check and repairs.
+// Registers the metrics of the background check for corruption in the archive, and of the resulting repairs.
 import { timestampMs } from "@bufbuild/protobuf/wkt";
 import type { ArchiveStatus } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import type { Clock } from "@corvo/protocol";

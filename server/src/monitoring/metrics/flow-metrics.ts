@@ -14,8 +14,8 @@ interface MeasuredReplica {
 
 const limitLabelsMax = 500;
 /**
- * The label under which all limits beyond the first `limitLabelsMax` are summed. No real limit can have this name,
- * because names start with a letter or digit.
+ * Only the first `limitLabelsMax` concurrency and rate limits get their own label value. The remaining limits are
+ * summed under this value. No real limit can have this name, because names start with a letter or digit.
  */
 const otherLimits = "_other";
 

@@ -175,13 +175,18 @@ export class Metrics {
     return this.page;
   }
 
-  /** Records an applied entry: how long its first command waited, and how long applying it took. */
+  /**
+   * Records the timing of an applied log entry. `waitedMs` is how long the entry's first command waited, and `applyMs`
+   * is how long applying the entry took.
+   */
   entryApplied(waitedMs: number, applyMs: number): void {
     this.queueTime.add(waitedMs / 1000);
     this.applyTime.add(applyMs / 1000);
   }
 
-  /** Records that an HTTP request other than an RPC has started (1) or ended (-1). */
+  /**
+   * Updates the number of HTTP requests in progress, excluding RPCs. Pass 1 when a request starts and -1 when it ends.
+   */
   inProgress(change: 1 | -1): void {
     this.inFlight += change;
   }
@@ -512,7 +517,10 @@ export class Metrics {
   }
 }
 
-/** The counters that all lifecycle streams update, and that the metrics read. */
+/**
+ * The counters that all open lifecycle streams (the streams on which workers fetch and acknowledge jobs) update for the
+ * metrics.
+ */
 export interface StreamCounters {
   open: number;
   opened: number;

@@ -27,8 +27,8 @@ export class NodeMetrics {
     Object.entries(gcKinds).map(([kind, cause]) => [Number(kind), { cause, count: 0, seconds: 0 }]),
   );
   /**
-   * The sample count and total delay of the event loop up to the last scrape. They are kept here because each scrape
-   * resets the histogram in `loop`.
+   * The number and the sum of the event loop delay samples that were taken before the last scrape. These totals are
+   * kept here because each scrape resets the histogram in `loop`.
    */
   private loopBefore = { count: 0, seconds: 0 };
   private readonly gc: PerformanceObserver;

@@ -29,10 +29,11 @@ export interface MeasuredShard {
 }
 
 /**
- * Limits the work of computing `corvo_queue_demand`. To find out whether a job with limits or a group could start, the
- * engine simulates starting it, which takes a few microseconds. A scrape simulates at most `perQueue` jobs per queue.
- * Once it has simulated `perScrape` jobs in total, that limit drops to `afterwards`. An autoscaler still adds workers
- * when demand is capped, because jobs that start are then counted as running.
+ * Limits the work of computing the metric `corvo_queue_demand`. To find out whether a waiting job with limits or a
+ * group could start now, the engine simulates starting it, which takes a few microseconds. A scrape simulates at most
+ * `perQueue` jobs per queue. After `perScrape` simulations in total, it simulates at most `afterwards` jobs for each
+ * remaining queue. The reported demand can thus be too low, but it also counts running jobs, so it keeps rising as an
+ * autoscaler adds workers.
  */
 const simulatedMax = { perQueue: 1000, perScrape: 20_000, afterwards: 50 };
 
@@ -112,7 +113,10 @@ class Page {
     this.lines.set(name, `${this.lines.get(name)}${name}${suffix}${labels && `{${labels}}`} ${value}\n`);
   }
 
-  /** A histogram without observations is left out, so idle queues and followers cost few series. */
+  /**
+   * Adds the lines of one histogram. A histogram without observations is left out, so that idle queues and follower
+   * nodes produce few series.
+   */
   addHistogram(name: Family, labels: string, { counts, sumMs }: Durations): void {
     if (counts.every((count) => count === 0)) return;
     let below = 0;
@@ -163,7 +167,8 @@ export async function queueMetrics(shards: readonly MeasuredShard[], clockMs: nu
     const addLeadersGauges = (queue: string, measured: MeasuredQueue): void => {
       const { record, readySinceMs, askedMs } = measured;
       const { count = 0, slots = 0 } = workers.byQueue.get(record.name) ?? {};
-      // Workers need not send an ID. If a queue has only such workers, they are reported as one worker.
+      // Workers that send no ID cannot be counted. If a queue has no known workers but shows signs of worker activity,
+      // `corvo_queue_workers` reports 1.
       const isServed = record.active > 0 || waiters.has(record.name) || askedMs > nowMs - presentMs;
       page.add("corvo_queue_latency_seconds", queue, secondsSince(readySinceMs));
       page.add("corvo_queue_paused", queue, Number(record.paused));
@@ -234,7 +239,8 @@ async function countWorkers({ replica: { engine, serving }, workers }: MeasuredS
   const reported = workers.all();
   const count = (namespace: string, id: string, hostname: string, fetched: readonly string[]): void => {
     const key = workerKey(namespace, id, hostname);
-    // A worker that was told to be quiet or to stop gets no jobs.
+    // A worker that has been told to stop fetching or to shut down gets no new jobs, so it is not counted for any
+    // queue.
     if (!serving || counted.has(key) || engine.workerOrder(namespace, id) !== "") return;
     counted.add(key);
     const { queues = [], slots = 0 } = reported.get(key)?.facts ?? {};

@@ -1,13 +1,14 @@
-// Chooses the values of the `step` label. Applications can put anything into a step's name, and Prometheus stores every
-// series that it has ever seen. Each queue is therefore limited to a fixed number of label values, and keeps the same
-// values until the process exits.
+// Chooses the values of the `step` label in the metrics. Applications can put anything into a step's name, and
+// Prometheus stores every series that it has ever seen. Each queue is therefore limited to a fixed number of label
+// values. Once a step has a label value, it keeps that value until the process exits.
 
 import { type StepGroup, waitKindName } from "@corvo/engine";
 
 export const stepLabelsMax = 40;
 /**
- * If only one job is waiting at a step, the step's name probably contains an ID. Such a step gets its own label value
- * only while fewer than half of the queue's values are in use.
+ * Each queue has at most `stepLabelsMax` values for the `step` label. If only one job is waiting at a step, the step's
+ * name probably contains a unique ID. Such a step gets its own label value only while the queue uses fewer than this
+ * many values.
  */
 const singleJobLabelsMax = stepLabelsMax / 2;
 export const otherSteps = "_other";
@@ -20,10 +21,16 @@ export interface StepSeries {
   sinceMs: number;
 }
 
-/** The series of each queue, keyed by an object that lives as long as the queue. */
+/**
+ * The step metrics of each queue. The key is an object that exists as long as the queue does, so a deleted queue's
+ * entry is garbage-collected.
+ */
 const seriesOfQueues = new WeakMap<object, Map<string, StepSeries>>();
 
-/** Returns the current values of a queue's series. A step without jobs keeps its series, which then reports 0. */
+/**
+ * Returns a queue's metric series for the jobs that are waiting at each step. A step that no longer has waiting jobs
+ * keeps its series, which then reports 0.
+ */
 export function stepSeries(queue: object, groups: Iterable<StepGroup>): Iterable<StepSeries> {
   const all = seriesOfQueues.get(queue) ?? new Map<string, StepSeries>();
   seriesOfQueues.set(queue, all);

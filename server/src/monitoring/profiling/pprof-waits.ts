@@ -10,7 +10,8 @@ export interface Wait {
 }
 
 /**
- * A page under `/debug/pprof/`. Its text is served if the request sets `debug`, or if the page has no binary profile.
+ * A response for a path under `/debug/pprof/`. `text` is served if the request has the `debug` parameter or if
+ * `profile` is missing. Otherwise the binary profile is served.
  */
 export interface PprofPage {
   text: string;

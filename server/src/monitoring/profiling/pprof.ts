@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { Location, Function as PprofFunction, Profile, Sample, StringTable } from "pprof-format";
 
-/** A function as V8 reports it. Lines count from 0. */
+/** One stack frame as V8 reports it. Line numbers start at 0. */
 export interface Frame {
   functionName: string;
   url?: string;
