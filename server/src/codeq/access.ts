@@ -75,11 +75,14 @@ export const streamAccess = {
   worker: accessOf(WorkerService.method.fetch, restExtensions),
 };
 
-/** How long a verified token is accepted before it is verified again. */
+/** How long, in milliseconds, a verified token is accepted from the cache before it is verified again. */
 const knownMs = 60_000;
 const knownMax = 10_000;
 
-/** A token to verify, and whether the verifier may wait for the provider's signing keys. */
+/**
+ * A token to verify. `mayWait` says whether the verifier may wait for the identity provider's signing keys to be
+ * downloaded.
+ */
 interface Check {
   token: string;
   mayWait: boolean;
@@ -91,13 +94,13 @@ interface Known {
 }
 
 /**
- * Authenticates callers of the codeQ API, either by the tokens that the codeQ settings describe or by Corvo's own
- * credentials. Errors use codeQ's messages.
+ * Authenticates callers of the codeQ-compatible API. A caller presents either a codeQ token, which is verified as the
+ * codeQ settings specify, or a Corvo credential such as an API key. Rejections use the same error messages as codeQ.
  */
 export class CodeqAccess {
   private readonly producer: TokenVerifier | undefined;
   private readonly worker: TokenVerifier | undefined;
-  /** The hashes of the static tokens of both producers and workers. */
+  /** The hashes of the fixed tokens that the codeQ settings define for producers and workers. */
   private readonly staticTokens: ReadonlySet<string>;
   private readonly known = new Map<string, Known>();
   readonly buckets: Readonly<Record<"producer" | "worker" | "admin" | "webhook", Buckets>>;
@@ -142,8 +145,8 @@ export class CodeqAccess {
   }
 
   /**
-   * Returns the caller of a request with a codeQ token, or undefined if the request would be rejected. This does not
-   * count against the rate limit. Call it only if `needsToken` returns true.
+   * Authenticates a request that has a codeQ token, without counting the request against the rate limit. Returns the
+   * caller, or undefined if the request would be rejected. Call this method only if `needsToken` returns true.
    */
   async peek(header: (name: string) => string | undefined, path: string, peer: string): Promise<Principal | undefined> {
     const who = await this.admit({ ...needs.get(path)!, limit: undefined }, header, peer);
@@ -165,7 +168,8 @@ export class CodeqAccess {
       const token = bearerOf(header("authorization"));
       this.rejectGuesses(token, header, peer);
       const caller = await this.callerOf(kind, token, isAdministrator(header("x-role")), peer);
-      // Only valid tokens get a bucket, so that a client cannot fill the memory by inventing tokens.
+      // The rate limit is checked after authentication. Each token has its own rate limit bucket, so a client could
+      // otherwise fill the server's memory by inventing tokens.
       const buckets = limit && this.buckets[limit];
       const refusal = buckets?.isOn ? buckets.refusal(this.bucketOf(token), limited[limit!]) : undefined;
       if (refusal !== undefined) return refusal;
@@ -190,15 +194,15 @@ export class CodeqAccess {
   }
 
   /**
-   * Blocks clients that try to guess static tokens, which can be short, in the same way as clients that guess API keys.
-   * This method must be synchronous. Otherwise many concurrent guesses could pass the check before the first is
-   * counted.
+   * Throws if the client has sent too many wrong tokens, and otherwise counts this token if it is wrong. Static tokens
+   * can be short, so they get the same brute-force protection as API keys. This method must be synchronous, or many
+   * concurrent guesses could pass the check before the first guess is counted.
    */
   private rejectGuesses(token: string, header: (name: string) => string | undefined, peer: string): void {
     const isBlocked = this.guard.blocked(header, peer);
     if (isBlocked !== undefined) throw isBlocked;
-    // An invalid JWT does not count as a guess, because all of a provider's tokens become invalid when it rotates its
-    // keys.
+    // An invalid JWT does not count as a brute-force attempt, because honest clients also send invalid JWTs after their
+    // identity provider has rotated its keys.
     if (!isJwt(token) && !this.staticTokens.has(hashOf(token))) this.guard.noteWrong(token, header, peer);
   }
 
@@ -310,7 +314,10 @@ async function verified(verifier: TokenVerifier | undefined, { token, mayWait }:
   }
 }
 
-/** Reports whether an error leaves open whether the token is valid, for example because its provider is down. */
+/**
+ * Reports whether an error means that the token could not be checked, for example because the identity provider is
+ * down. Such a token may still be valid.
+ */
 function isUndecided(cause: unknown): boolean {
   return cause instanceof RpcError && cause.reason !== "UNAUTHENTICATED";
 }
@@ -331,12 +338,15 @@ function isAdministrator(role: string | undefined): boolean {
   return role?.trim().toUpperCase() === "ADMIN";
 }
 
-/** Caches the codeQ caller for each Corvo principal. An entry is valid until the principal's identity changes. */
+/**
+ * Caches the `CodeqCaller` that was built for each caller with a Corvo credential. An entry is rebuilt when the
+ * credential's identity changes.
+ */
 const callers = new WeakMap<Principal, CodeqCaller>();
 
 /**
- * Converts a Corvo principal to a codeQ caller, which may do what its role allows within its own namespace. Errors pass
- * through.
+ * Converts a caller with a Corvo credential to a `CodeqCaller`, which may do what its role allows within its own
+ * namespace. Any other value, such as an authentication error, is returned unchanged.
  */
 function asCodeqCaller(who: unknown): unknown {
   if (!(who instanceof Principal)) return who;

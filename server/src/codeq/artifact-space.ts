@@ -36,8 +36,8 @@ export class ArtifactSpace {
   /** The size of the files that are being written, which the file system may not count yet. */
   private writingBytes = 0;
   /**
-   * The names of the receipt files whose tasks were missing during the previous `sweep`. If a task is still missing in
-   * the next sweep, its artifacts are deleted.
+   * The receipt files (records of artifact disk usage) whose tasks did not exist during the previous `sweep`. If such a
+   * task is still missing in the next sweep, its artifacts are deleted.
    */
   private missing = new Set<string>();
 
@@ -55,10 +55,10 @@ export class ArtifactSpace {
   }
 
   /**
-   * Reserves disk space for artifact files, calls `write`, and returns a function that releases the reservation. A
-   * namespace may not use more space than would remain free, so some is always left for other namespaces. Set
-   * `replaces` if `write` overwrites existing files. An overwrite cannot be undone, so the reservation is then never
-   * released here.
+   * Reserves disk space for artifact files, calls `write`, and returns a function that releases the reservation. Throws
+   * if the namespace would then use more space than remains free on the disk, so that other namespaces always have
+   * room. Set `replaces` if `write` overwrites existing files. An overwrite cannot be undone, so the returned function
+   * then keeps the reservation.
    */
   async take(receipt: Receipt, write: () => Promise<void>, replaces = false): Promise<() => Promise<void>> {
     const { taskId, namespace, bytes } = receipt;
@@ -95,8 +95,9 @@ export class ArtifactSpace {
   }
 
   /**
-   * Deletes the artifact files of tasks that were missing in two consecutive sweeps. One sweep is not enough, because a
-   * node that has just lost leadership without noticing does not know the newest tasks. Calls must not overlap.
+   * Deletes the artifact files of tasks that were missing in two consecutive sweeps. One sweep is not enough, because
+   * this node may have lost leadership without noticing, and would then not know the newest tasks. Calls to this method
+   * must not overlap.
    */
   async sweep(mayExist: (taskId: string, namespace: string) => Promise<boolean>, stop?: AbortSignal): Promise<void> {
     const before = this.missing;

@@ -19,7 +19,7 @@ export function startArtifactSweeps(ofShards: readonly CodeqDeps[]): Closable {
     if (!deps.replica.serving) return true;
     return findJobOf(deps, () => callerFrom(undefined), jobIdOf(taskId)).then(
       (job) => job !== undefined || !deps.replica.serving,
-      // A job that cannot be read keeps its files.
+      // If the job's record cannot be read, assume that the job exists and keep its artifact files.
       () => true,
     );
   };

@@ -21,11 +21,11 @@ export interface ArtifactToStore {
 /** Where a caller's artifacts are stored. */
 interface ArtifactStorage {
   space: ArtifactSpace;
-  /** The namespace whose share of the disk the files count against. */
+  /** The caller's namespace. The artifact files count against this namespace's share of the disk. */
   namespace: string;
-  /** This is true in a cluster, where other nodes may serve the task too. */
+  /** Whether this node is part of a cluster, in which case other nodes may need to serve the artifacts too. */
   inCluster?: boolean;
-  /** This is true if the directory is not shared with other nodes. */
+  /** Whether the artifact directory is local to this node, so that other nodes cannot read it. */
   isLocal?: boolean;
 }
 
@@ -46,13 +46,16 @@ export function artifactStorageOf({ artifactSpace, membership, options }: CodeqD
  */
 const withJobBytesMax = 176 * 1024;
 /**
- * The maximum total size of one task's files. They can come from several results, because an admin can run a finished
- * task again.
+ * The maximum total size, in bytes, of one task's artifact files. The files can come from several results, because an
+ * admin can run a finished task again.
  */
 const taskBytesMax = 64 * 1024 * 1024;
 /** The maximum number of path segments in an artifact's name. Each directory uses disk space too. */
 const namePartsMax = 8;
-/** An artifact's name is limited because Node takes quadratic time to resolve a path. */
+/**
+ * The maximum length of an artifact's name. The name becomes a file path, and Node.js takes quadratic time to resolve a
+ * long path.
+ */
 const nameLengthMax = 1024;
 /**
  * The disk usage, in bytes, that is charged for each file or directory on top of its content. Common file systems have
@@ -69,11 +72,14 @@ interface ArtifactFile {
 export interface StoredArtifacts {
   /** The name and URL of each artifact, in the order in which they were sent. */
   artifacts: StoredArtifact[];
-  /** Deletes the files that were added. Call it if the result is rejected. */
+  /** Deletes the artifact files that `storeArtifacts` added. Call this if the task's result is rejected. */
   discard(): Promise<void>;
 }
 
-/** Stores all files of a result, or none. Calls for one task must not overlap. */
+/**
+ * Stores the artifacts of a task's result. If one file cannot be written, the other new files are deleted again. Calls
+ * for the same task must not overlap.
+ */
 export async function storeArtifacts(
   storage: ArtifactStorage,
   taskId: string,
@@ -112,9 +118,10 @@ function partsOf(folder: string, path: string): number {
 }
 
 /**
- * Validates a result's artifacts and decides where each one goes. An artifact with a URL is not copied, and one with
- * neither a URL nor content is left out. In a cluster, content is stored with the job as a `data:` URL, so that every
- * node has it. Content that does not fit there needs a directory that all nodes share.
+ * Validates a result's artifacts and decides where each artifact is stored. An artifact with a URL is not copied, and
+ * an artifact with neither a URL nor content is left out. In a cluster, the content is stored in the job as a `data:`
+ * URL, so that every node has it. Content that is too large for that is written to a file, in a directory that all
+ * nodes must share.
  */
 function planArtifacts(
   { inCluster, isLocal }: ArtifactStorage,
@@ -165,7 +172,8 @@ async function sizesIn(path: string, sizes = new Map<string, number>()): Promise
 }
 
 function decoded(name: string, contentBase64: string): Buffer {
-  // Line breaks are left in, because the decoder skips them faster than we could remove them.
+  // The pattern allows line breaks. They are not removed first, because the Base64 decoder skips them faster than we
+  // could remove them.
   if (!/^[A-Za-z0-9+/\r\n]*(=[\r\n]*){0,2}$/.test(contentBase64))
     throw invalidRequest(`artifact "${name}": the content is not base64`);
   return Buffer.from(contentBase64, "base64");

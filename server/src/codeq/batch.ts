@@ -14,8 +14,9 @@ import type { CodeqDeps } from "./deps.js";
 const final = new Set(["unknown", "internal", "unavailable"]);
 
 /**
- * Executes one command for many items. Returns undefined if the command was rejected and changed nothing. Each item
- * then needs its own command, because codeQ's items succeed or fail independently.
+ * Executes a whole batch as one Raft command, and returns the response. Returns undefined if the command was rejected
+ * and changed nothing. The caller must then execute each item separately, because in codeQ the items of a batch succeed
+ * or fail independently.
  */
 export async function executeBatch(
   deps: CodeqDeps,
@@ -39,10 +40,10 @@ export async function executeBatch(
 const runningMax = 64;
 
 /**
- * Processes the items of a batch that have no response yet, by calling `respond` with each item's index. The calls
- * start in order, and up to `runningMax` run concurrently. Even a small item can be expensive, because it may copy a
- * whole job, so each call waits for its turn in the read scheduler to avoid starving other clients. Throws if the
- * caller has disconnected.
+ * Fills in the missing entries of `responses` by calling `respond` with the index of each batch item that has no
+ * response yet. The calls start in order, and up to `runningMax` run concurrently. Even a small item can be expensive,
+ * because it may copy a whole job, so each call first waits in `readTurns`, which shares the server's time fairly
+ * between clients. Throws if the caller has disconnected.
  */
 export async function completeRemaining<T>(
   { readTurns }: CodeqDeps,

@@ -8,13 +8,16 @@ interface Bucket {
   atMs: number;
 }
 
-/** The operations that rate limits count, under codeQ's names. */
+/** The operations that can be rate limited. The names are those that codeQ uses. */
 export type LimitedOperation = "create_task" | "claim" | "cleanup" | "queue_ready" | "task_result";
 
-/** After this many requests, the buckets that have refilled completely are forgotten. */
+/** Each time this many requests have been counted, the token buckets that are full again are deleted to save memory. */
 const checkedEvery = 1000;
 
-/** The token buckets for one kind of request. There is one bucket for each caller's token, or for each webhook URL. */
+/**
+ * Rate limits one kind of request with token buckets. Each authentication token, or each webhook URL, has its own
+ * bucket.
+ */
 export class Buckets {
   private readonly all = new Map<string, Bucket>();
   private spent = 0;
@@ -23,7 +26,7 @@ export class Buckets {
     private readonly scope: string,
     private readonly settings: BucketSettings,
     private readonly nowMs: () => number,
-    /** Called whenever a request finds its bucket empty. */
+    /** Called whenever a request exceeds the rate limit. */
     private readonly onLimit: (scope: string, operation: LimitedOperation) => void,
   ) {}
 
@@ -44,8 +47,8 @@ export class Buckets {
   }
 
   /**
-   * Takes a token and returns 0. If the bucket is empty, it takes nothing and returns the milliseconds until the next
-   * token.
+   * Counts a request against the rate limit for `key`, and returns 0 if the request is allowed. Otherwise it counts
+   * nothing, and returns the milliseconds until a request will be allowed.
    */
   waitMs(key: string, operation: LimitedOperation): number {
     if (!this.isOn) return 0;

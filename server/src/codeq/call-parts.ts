@@ -18,13 +18,16 @@ export class CallParts {
     whole.onAbort(() => this.abort());
   }
 
-  /** Aborts the parts that are running, and all later ones. */
+  /** Aborts the operations that are running. Operations that `run` starts later are aborted from the start. */
   abort(): void {
     this.shared.over = true;
     for (const run of [...this.shared.aborts]) run();
   }
 
-  /** Runs `work` as a part of the call, on behalf of `principal`. */
+  /**
+   * Runs `work` on behalf of `principal`. `work` gets its own `Call` object, whose abort handlers are removed when
+   * `work` ends.
+   */
   async run<T>(work: (call: Call) => Promise<T>, principal = this.whole.principal): Promise<T> {
     const part = new Part(this.whole, this.shared, principal);
     try {
@@ -37,7 +40,8 @@ export class CallParts {
 
 /**
  * The `Call` object for one operation within a long-lived call. It has its own principal and abort handlers, and
- * delegates everything else. It is a class because `Object.create` would make V8 create a hidden class per instance.
+ * delegates everything else to the long-lived call. Deriving it with `Object.create` would be slower, because V8 would
+ * create a hidden class for each instance.
  */
 class Part implements Call {
   private own: (() => void)[] | undefined;

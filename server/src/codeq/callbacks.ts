@@ -12,9 +12,9 @@ import type { CodeqDeps } from "./deps.js";
 import { commandOf, commandTag, isTraceState, resultOf, tagsOf, traceStateTag } from "./task.js";
 
 /**
- * Returns the callback request for a task, or undefined if the job is not a task or its record is gone. If the URL's
- * rate limit is exhausted, it returns the number of milliseconds to wait instead. Every attempt has the same body, but
- * a new signature, which includes the time.
+ * Builds the webhook request that reports a finished codeQ task. Returns undefined if the job is not a codeQ task or
+ * its record no longer exists. If the URL's rate limit is exhausted, it returns the number of milliseconds to wait
+ * instead. Every delivery attempt has the same body, but is signed again with the current time.
  */
 export async function taskCallback(
   deps: Pick<CodeqDeps, "replica" | "archive" | "options" | "nowMs" | "codeq" | "codeqMetrics">,
@@ -69,8 +69,9 @@ function traceHeaders(job: JobRecord): Record<string, string> {
 }
 
 /**
- * Looks up a finished job in the archive by its ID. This is the fallback when the archive position saved with a
- * callback is no longer valid, as happens when a backup is restored into several shards.
+ * Looks up a finished job in the archive by its ID. A pending callback normally finds its job by a saved position in
+ * the archive. This function is the fallback when that position is no longer valid, for example after a backup was
+ * restored into several shards.
  */
 async function endedJob({ replica }: Pick<CodeqDeps, "replica">, id: string) {
   const parsed = parseJobId(id);

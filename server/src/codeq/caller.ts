@@ -8,7 +8,7 @@ import type { CodeqSettings } from "../config/codeq/settings.js";
 
 /** What a worker may do. */
 export interface WorkerRights {
-  /** The worker ID under which the caller holds tasks. */
+  /** The worker ID that is recorded on the tasks that this caller claims. */
   readonly id: string;
   readonly scopes: readonly string[];
   /** The task types ("commands" in codeQ) that the worker may claim and finish. `*` means all types. */
@@ -58,7 +58,7 @@ export class CodeqCaller extends Principal {
   }
 }
 
-/** Returns the caller of a codeQ method. Throws if the call was not authenticated as one. */
+/** Returns the caller of a codeQ method. Throws if the call was not authenticated as a codeQ caller. */
 export function codeqCaller(call: Call): CodeqCaller {
   const who = principalOf(call);
   if (!(who instanceof CodeqCaller)) throw rejected("UNAUTHENTICATED", "missing worker claims");

@@ -31,7 +31,10 @@ export interface ClaimOptions {
   leaseSeconds: number;
   count: number;
   waitMs: number;
-  /** The maximum total size of the tasks, if there is one. The first task is delivered even if it is larger. */
+  /**
+   * An optional limit on the total size of the claimed tasks, in bytes. The first task is delivered even if it is
+   * larger.
+   */
   bytesMax?: number;
 }
 
@@ -42,8 +45,9 @@ export interface ClaimOptions {
 const newQueuesMs = 1000;
 const noQueuesMs = 100;
 /**
- * Waiting claims that accept any task type poll for new queues. Each such claim adds this many milliseconds, on
- * average, to the polling interval of the tenant's other claims, which caps a tenant at about 100 polls per second.
+ * A claim request that accepts any task type polls for new queues while it waits. Its polling interval grows by this
+ * many milliseconds, on average, for each other such request of the same tenant. A tenant therefore causes at most
+ * about 100 polls per second.
  */
 const pausePerClaimMs = 10;
 
@@ -70,9 +74,9 @@ export class TaskClaims {
   }
 
   /**
-   * Returns claimed tasks to their queues when they could not be sent to the worker. Calls run one after another,
-   * because each job needs its own Raft command, and releasing all of a stream's tasks at once could overflow the queue
-   * of pending commands.
+   * Returns claimed tasks to their queues when they could not be sent to the worker. Each call waits for the previous
+   * call to finish. Every job needs its own Raft command, so releasing all of a stream's tasks at once could overflow
+   * the queue of pending commands.
    */
   giveBackAll(call: Call, jobs: readonly JobBrief[]): Promise<unknown> {
     const one = (job: JobBrief): Promise<void> => release(this.deps, call, job.id, job.fence);
@@ -88,10 +92,11 @@ export class TaskClaims {
     const untilMs = clock.monotonicMs() + options.waitMs;
     const attempts = new CallParts(call);
     for (;;) {
-      // Listing the queues can be slow, because there can be 100,000 of them and as many waiting claims. It is
-      // therefore scheduled fairly with other clients' reads.
+      // Wait for this client's turn, so that other clients' reads are not starved. Listing the queues below can be
+      // slow, because there can be 100,000 queues and as many waiting claim requests.
       await readTurns.next(call);
-      // A revoked key ends a fetch only while that fetch is waiting, so access is checked again between fetches.
+      // Check that the caller's API key is still valid. Revoking a key interrupts a waiting fetch, but a revocation
+      // between two fetches would otherwise go unnoticed.
       this.deps.guard.checkAgain(call);
       const queues = claimableQueues(this.deps, call);
       const leftMs = Math.max(0, untilMs - clock.monotonicMs());
@@ -137,7 +142,8 @@ export function pause(clock: Clock, call: Call, ms: number): Promise<void> {
 function allowedCommands(call: Call, asked: readonly string[]): readonly string[] | undefined {
   const { eventTypes } = codeqCaller(call).rights;
   const all = eventTypes.includes("*");
-  // Blank commands count towards the limit too, because the list stays in memory while the claim waits.
+  // The length is checked before blank entries are removed, because the whole list stays in memory while the claim
+  // request waits.
   if (asked.length > limits.fetchQueuesMax)
     throw invalidRequest(`a claim can list at most ${limits.fetchQueuesMax} commands; split them over several claims`);
   const commands = asked.filter((command) => command.trim() !== "");
@@ -186,7 +192,7 @@ async function lease(
     memory.set(0);
   }
   if (response === undefined) return [];
-  // A job that was cancelled or deleted since the fetch is left out.
+  // Look up the fetched jobs, and leave out any job that was cancelled or deleted since the fetch.
   const jobs = fromBinary(FetchBatchResponseSchema, response).jobs.flatMap(({ jobId, fence }) => {
     const job = findBrief(deps, call, jobId);
     return job?.fence === Number(fence) ? [job] : [];
@@ -202,7 +208,10 @@ export function taskBytes({ payload, tags, queue, workerId, callbackUrl }: JobBr
   return 256 + payload.length + tags.length + 3 * (queue.length + workerId.length + callbackUrl.length);
 }
 
-/** Returns how many of the jobs fit into `bytesMax`. The first job always counts as fitting. */
+/**
+ * Returns how many jobs from the start of the list fit into `bytesMax` bytes. The first job is always included, even if
+ * it is larger.
+ */
 function countFitting(jobs: readonly JobBrief[], bytesMax: number): number {
   let bytes = 0;
   for (let i = 0; i < jobs.length; i++) {

@@ -48,8 +48,8 @@ interface Item {
 
 const keyBytesMax = 128;
 /**
- * The maximum number of deleted tasks with the same idempotency key that `create` skips before it gives up. Each skip
- * costs a Raft command, and without a limit, specially crafted keys could make `create` loop forever.
+ * If a task's idempotency key belongs to a deleted job, `create` tries again with a modified key, up to this many
+ * times. Each try costs a Raft command, and without a limit, specially crafted keys could make `create` loop forever.
  */
 const deletedMax = 16;
 
@@ -106,8 +106,8 @@ export class TaskCreator {
   }
 
   /**
-   * Enqueues items and writes the new jobs' IDs into `ids`. Returns false if the command was rejected and changed
-   * nothing.
+   * Enqueues the items as one batch, and writes the new jobs' IDs into `ids`. Returns false if the batch was rejected
+   * and changed nothing.
    */
   private async addItems(call: Call, items: readonly Item[], ids: (string | undefined)[]): Promise<boolean> {
     if (items.length === 0) return true;
@@ -208,7 +208,7 @@ function priorityWord(priority: number): string {
   return ["critical", "high", "normal"][priority] ?? String(priority);
 }
 
-/** Returns the fields that delay a task. A time in the past means that it runs at once. */
+/** Returns the enqueue request's fields for a delayed task. If `runAt` is in the past, the task runs at once. */
 function timesOf({ runAt, delaySeconds }: NewTask, nowMs: number): Pick<EnqueueRequestInit, "scheduledAt" | "delayMs"> {
   if (runAt !== undefined) return Number(runAt.seconds) * 1000 > nowMs - 1000 ? { scheduledAt: runAt } : {};
   return delaySeconds > 0 ? { delayMs: delaySeconds * 1000 } : {};
@@ -225,8 +225,8 @@ const policies: Record<BackoffPolicy, string> = {
 type Retries = Pick<EnqueueRequestInit, "retryBackoff" | "retryBaseDelayMs" | "retryMaxDelayMs">;
 
 /**
- * Returns the backoff that applies after a task's lease has expired. codeQ's first exponential delay is twice the base,
- * while Corvo's is the base itself, so the base is doubled here.
+ * Returns the backoff settings that apply when a task's lease expires. With exponential backoff, codeQ's first delay is
+ * twice the base delay, while Corvo's first delay equals the base delay. The base delay is therefore doubled here.
  */
 function retriesOf(settings: CodeqSettings): Retries {
   const { backoffPolicy, backoffBaseSeconds, backoffMaxSeconds } = settings;
@@ -238,7 +238,10 @@ function retriesOf(settings: CodeqSettings): Retries {
   };
 }
 
-/** Normalizes an idempotency key. A long key is hashed, which leaves room to append a job ID. */
+/**
+ * Trims an idempotency key, and replaces a long key with its hash. This leaves room for `create` to append a job ID to
+ * the key.
+ */
 function keyOf(given: string): string {
   const key = given.trim();
   return key === "" || Buffer.byteLength(key) <= keyBytesMax ? key : createHash("sha256").update(key).digest("hex");

@@ -58,7 +58,7 @@ const releaseAccess = accessOf(WorkerService.method.release, restExtensions);
 
 /** Executes a worker's requests for the tasks that it holds, and translates errors into codeQ's messages. */
 export class TaskHolder {
-  /** The results whose artifacts are being stored, by job ID. */
+  /** For each job ID, the promise of the latest result submission that is still storing its artifacts. */
   private readonly storing = new Map<string, Promise<unknown>>();
 
   constructor(private readonly deps: CodeqDeps) {}
@@ -188,8 +188,8 @@ export class TaskHolder {
   }
 
   /**
-   * Returns a task's job, and throws unless the caller holds its lease. `late` selects the error that is thrown if the
-   * job is no longer active.
+   * Returns a task's job, and throws unless the caller holds the job's lease. `late` is the error message to use if the
+   * job is no longer running.
    */
   private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobBrief> {
     const job = findBrief(this.deps, call, jobIdOf(id)) ?? (await findTask(this.deps, call, id, findLikelyLive));
@@ -227,9 +227,9 @@ function holds(call: Call, job: Pick<JobBrief, "workerId" | "queue">): boolean {
 }
 
 /**
- * Reports whether a worker may claim tasks from all of these queues. An undefined entry means that the task has
- * finished or does not exist. Comparing worker IDs is not enough, because a client can choose any worker ID for its
- * stream.
+ * Reports whether a worker's token allows it to work on all of these queues. An undefined entry stands for a task that
+ * has finished or does not exist. Checking only a job's worker ID would not be safe, because a client can choose any
+ * worker ID for its stream.
  */
 function worksOn({ eventTypes }: WorkerRights, queues: readonly (string | undefined)[]): boolean {
   if (eventTypes.includes("*")) return true;
@@ -248,7 +248,10 @@ function checkEnding({ status, result, error }: TaskResult): void {
   if (status === "FAILED" && error.trim() === "") throw invalidRequest("error required when status=FAILED");
 }
 
-/** Returns the delay in seconds after an attempt. The first attempt has the number 1. */
+/**
+ * Returns how many seconds to wait before a task is retried. `attempt` is the number of the failed attempt, starting at
+ * 1.
+ */
 export function backoffOf(settings: CodeqSettings, attempt: number): number {
   const { backoffPolicy: policy, backoffBaseSeconds: base, backoffMaxSeconds: max } = settings;
   if (policy === "fixed") return Math.min(base, max);

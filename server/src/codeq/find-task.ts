@@ -36,9 +36,9 @@ export function findBrief(deps: CodeqDeps, call: Call, jobId: string): JobBrief 
 }
 
 /**
- * Works like `findJob`, for callers that expect the job to be unfinished. If it has finished, it is read from disk, one
- * job at a time per namespace, because a small batch can ask for thousands of jobs and each read holds a whole job in
- * memory.
+ * Finds a job that is expected to be unfinished, and therefore in memory. If the job has finished after all, it is read
+ * from disk. Each namespace may run only one such read at a time, because a small batch can ask for thousands of jobs
+ * and each read loads a whole job.
  */
 export function findLikelyLive(deps: CodeqDeps, call: Call, jobId: string): Promise<JobRecord | undefined> {
   const id = parseJobId(jobId);

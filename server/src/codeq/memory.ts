@@ -4,8 +4,9 @@ import { Budget, type BudgetPart, type Call, type ClientNames, rejected } from "
 
 const eventsBytesMax = 192 * 1024 * 1024;
 /**
- * The memory limit, in bytes, for all claim requests that are waiting for tasks. One API key may use a third of it.
- * That is enough for the key's maximum number of waiting requests, as long as each lists only a few task types.
+ * The memory limit, in bytes, for all claim requests that are waiting for tasks. One API key may use a third of this
+ * memory. That is enough for as many waiting requests as a key may have, provided that each request lists only a few
+ * task types.
  */
 const claimsBytesMax = 384 * 1024 * 1024;
 
@@ -18,25 +19,27 @@ const eventBytes = 4096;
 const itemBytes = 256;
 
 /**
- * Estimates the bytes of memory needed to process a stream message that is `bytes` long and has `items` list items. The
- * size counts three times: once for the encoded message, and twice for the strings decoded from it.
+ * Estimates the bytes of memory needed to process a stream message that is `bytes` long and has `items` list items.
+ * `bytes` is multiplied by three: the encoded message takes that much memory, and the strings decoded from it take
+ * twice as much.
  */
 export function memoryOfEvent(bytes: number, items: number): number {
   return eventBytes + 3 * bytes + itemBytes * items;
 }
 
 /**
- * Estimates the bytes of memory that a waiting fetch uses. The encoded command counts five times, because each queue
- * name is also kept as two strings, with and without the namespace prefix.
+ * Estimates the bytes of memory that a waiting fetch uses. `commandBytes` is the size of the encoded fetch. It is
+ * multiplied by five, because each queue name in the fetch is also kept as two strings, with and without the namespace
+ * prefix.
  */
 export function memoryOfFetch(commandBytes: number, queues: number): number {
   return 5 * commandBytes + itemBytes * queues;
 }
 
 /**
- * Limits the memory that codeQ requests use while they are processed or wait for tasks. The transport has its own
- * memory limit for messages, but it closes streams when that limit is reached. codeQ clients do not reconnect, so this
- * memory is counted separately.
+ * Limits the memory that codeQ requests use while they are processed or wait for tasks. The transport layer's own
+ * memory limit is not used for this, because the transport closes streams when its limit is reached, and codeQ clients
+ * do not reconnect.
  */
 export class CodeqMemory {
   private readonly events: Budget;
@@ -48,15 +51,17 @@ export class CodeqMemory {
   }
 
   /**
-   * Reserves memory for a stream event, or returns undefined if the caller has no room. Set the reservation to 0 to
-   * release it.
+   * Reserves memory for a stream event, or returns undefined if the caller's share of the memory is used up. Call
+   * `set(0)` on the result to release the memory.
    */
   forEvent({ principal, peer }: Pick<Call, "principal" | "peer">, bytes: number): BudgetPart | undefined {
     const part = this.events.part(principal, peer);
     return part.set(bytes) ? part : undefined;
   }
 
-  /** Reserves memory for a waiting claim. Throws if the caller has no room. */
+  /**
+   * Reserves memory for a claim request that waits for tasks. Throws if the caller's share of the memory is used up.
+   */
   forClaim({ principal, peer }: Pick<Call, "principal" | "peer">, bytes: number): BudgetPart {
     const part = this.claims.part(principal, peer);
     if (part.set(bytes)) return part;

@@ -20,8 +20,8 @@ const otherCommands = "other";
 const secondsBuckets = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600, 1800, 3600];
 
 /**
- * Counts one command's tasks in plain numbers. Updating a prom-client counter for each task would cost more than the
- * task itself.
+ * Counts the tasks of one task type. It uses plain numbers, because updating a prom-client counter for each task would
+ * cost more than processing the task.
  */
 class Tally {
   created = 0;
@@ -34,13 +34,13 @@ class Tally {
 export class CodeqMetrics {
   private readonly registry = new Registry();
   /**
-   * Maps each queue name to its `command` label. Commands are case-insensitive, so the label uses the first spelling
-   * seen.
+   * Maps each queue name to the value of its `command` label, which is the task type. Task types are case-insensitive,
+   * so the label uses the first spelling seen.
    */
   private readonly commands = new Map(builtIn.map((command) => [queueOf(command), command]));
-  /** The tally for each command label. */
+  /** The task counts for each value of the `command` label. */
   private readonly tallies = new Map<string, Tally>();
-  /** The most recently used tally is cached, because consecutive tasks usually have the same command. */
+  /** Caches the counters of the most recent task type, because consecutive tasks usually have the same type. */
   private last: { command: string; tally: Tally } | undefined;
   private readonly created = this.counter("codeq_task_created_total", "Tasks created.", ["command"]);
   private readonly claimed = this.counter("codeq_task_claimed_total", "Tasks claimed by workers.", ["command"]);
@@ -65,7 +65,7 @@ export class CodeqMetrics {
   private readonly dead = this.gauge("codeq_dlq_depth", "Number of tasks in the dead-letter queue.", ["command"]);
   private readonly subscriptions = this.gauge("codeq_subscriptions_active", "Subscriptions", ["command"]);
 
-  /** The response that is being rendered. Concurrent scrapes share it. */
+  /** The metrics text that is currently being rendered. Concurrent Prometheus scrapes share this promise. */
   private page: Promise<string> | undefined;
 
   /** `engines` provides read access to the state of each shard. */
@@ -94,7 +94,7 @@ export class CodeqMetrics {
     this.limited.inc({ scope, operation });
   }
 
-  /** Renders all series in Prometheus's text format. Queues with the same command are added up across tenants. */
+  /** Renders all metrics in Prometheus's text format. The numbers for each task type are summed over all tenants. */
   text(): Promise<string> {
     this.page ??= this.read().finally(() => {
       this.page = undefined;
@@ -102,7 +102,10 @@ export class CodeqMetrics {
     return this.page;
   }
 
-  /** Reads the current values and renders them. There can be 100,000 queues, so it yields to other work in between. */
+  /**
+   * Reads the current metric values and renders them. There can be 100,000 queues, so this method lets other work run
+   * between queues.
+   */
   private async read(): Promise<string> {
     const turn = new Turn();
     for (const series of [this.depth, this.dead, this.expired, this.subscriptions]) series.reset();
@@ -155,8 +158,8 @@ export class CodeqMetrics {
   }
 
   /**
-   * Adds each subscription that lists specific task types to the `codeq_subscriptions_active` gauge. Returns, for each
-   * tenant, the number of remaining subscriptions, which cover all task types.
+   * Adds each subscription that lists specific task types to the `codeq_subscriptions_active` gauge. The other
+   * subscriptions cover all task types, and are returned as a count for each tenant.
    */
   private readSubscriptions(engine: Reads): Map<string, number> {
     const ofAll = new Map<string, number>();
@@ -170,7 +173,9 @@ export class CodeqMetrics {
     return ofAll;
   }
 
-  /** Returns the command label for a queue's full name. */
+  /**
+   * Returns the value of the `command` label for a queue. `name` is the queue's name including any namespace prefix.
+   */
   private labelOfQueue(name: string): string {
     return this.labelOf(name.slice(name.indexOf("::") + 1).replace(/^:/, ""));
   }

@@ -155,7 +155,7 @@ function cleanupOptions(json: string): CleanupOptions {
  */
 const pageCharsMax = 4 * 1024 * 1024;
 
-/** Finds the caller's jobs in the search index, and changes them with one command each. */
+/** Finds the caller's jobs in the search index, and retries or deletes them with one Raft command per job. */
 class TenantJobs {
   private readonly search;
 
@@ -214,7 +214,8 @@ class TenantJobs {
   async each(call: Call, jobs: readonly JobSummary[], verb: Verb.RETRY | Verb.DELETE): Promise<number> {
     const done = jobs.map(async ({ id }) => {
       try {
-        // `ifState` skips a task that a concurrent request has already retried since the task was listed as dead.
+        // With `ifState`, the job is retried only if it is still dead. A concurrent request may have retried it since
+        // it was listed.
         const request =
           verb === Verb.RETRY
             ? encode(RetryJobRequestSchema, { jobId: id, ifState: ["dead"] })

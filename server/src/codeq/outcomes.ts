@@ -2,7 +2,7 @@
 
 import { invalidRequest } from "./create.js";
 
-/** The parts of a task's result that count towards the limit, whichever protocol it came from. */
+/** The fields of a task's result that `checkOutcomes` needs in order to measure the result's size. */
 interface Reported {
   status: string;
   error: string;
@@ -10,12 +10,16 @@ interface Reported {
   artifacts?: readonly { name: string; url: string }[];
 }
 
-/** The limit equals the maximum size of a message on codeQ's streams. */
+/**
+ * The maximum total length, in characters, of the results in one request. It equals the maximum size of a message on
+ * codeQ's streams.
+ */
 const outcomesCharsMax = 4 * 1024 * 1024;
 
 /**
- * Throws if a request's results are too long to encode without blocking the event loop. Errors, the names and URLs of
- * artifacts, and the results of failed tasks are stored as JSON, in which a control character takes six characters.
+ * Throws if the task results in a request are so long that encoding them would block the event loop. It counts the text
+ * that is stored as JSON strings: error messages, artifact names and URLs, and the results of failed tasks. A control
+ * character takes six characters when it is escaped in JSON.
  */
 export function checkOutcomes(all: readonly Reported[]): void {
   let left = outcomesCharsMax;

@@ -37,7 +37,10 @@ const longer: Readonly<Record<string, number>> = {
 
 type Fields = Record<string, unknown>;
 
-/** Describes how to check a field that holds either a limited string or a nested message. */
+/**
+ * Describes how to check one field of a request. The field holds either a string with a length limit or a nested
+ * message.
+ */
 interface Rule {
   name: string;
   /** The name of the `oneof` that the field belongs to, if any. */
@@ -45,7 +48,10 @@ interface Rule {
   isList: boolean;
   /** The rules for the fields of the nested message, if the field holds one. */
   inner: readonly Rule[] | undefined;
-  /** The replacement for an overlong value. It is one character longer than the limit. */
+  /**
+   * The string that replaces a value that is too long. It is one character longer than the field's limit, so the
+   * handler still rejects it.
+   */
   tooLong: string;
 }
 

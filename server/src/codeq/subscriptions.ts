@@ -57,8 +57,8 @@ export const subscriptionService = (deps: CodeqDeps): ServiceImpl<typeof Subscri
 });
 
 /**
- * Returns the commands to subscribe to, where an empty list means all. A worker may subscribe only to commands that it
- * may claim.
+ * Returns the task types ("commands" in codeQ) to subscribe to. An empty list means all types. Throws if the worker
+ * asked for a type that it may not claim.
  */
 function commandsFor(call: Call, asked: readonly string[]): string[] {
   const { eventTypes } = codeqCaller(call).rights;
@@ -71,15 +71,15 @@ function commandsFor(call: Call, asked: readonly string[]): string[] {
   if (wanted.some(isLong)) throw invalidRequest(`an event type is longer than ${limits.queueNameBytesMax} bytes`);
   if (!all && wanted.some((one) => !eventTypes.includes(one))) throw rejected("FORBIDDEN", "event type not allowed");
   const commands = wanted.length > 0 ? wanted : all ? [] : [...eventTypes];
-  // The default tenant's queues have no prefix, so a command such as `acme::mail` would name a queue of the tenant
-  // `acme`.
+  // Reject task types that start with a namespace prefix. The default tenant's queues have no prefix, so it could
+  // otherwise use a type such as `acme::mail` to watch a queue of the tenant `acme`.
   if (commands.some((one) => tenantPrefix(one) !== "")) throw rejected("FORBIDDEN", "event type not allowed");
   return commands;
 }
 
 /**
- * Reports whether a name is too long. Names are limited because each renewal writes the whole subscription to the log
- * again.
+ * Reports whether a name in a subscription is too long. The length is limited because each renewal writes the whole
+ * subscription to the Raft log again.
  */
 function isLong(name: string): boolean {
   return Buffer.byteLength(name) > limits.queueNameBytesMax;

@@ -9,8 +9,9 @@ import { isoTime, wholeSeconds } from "../util/times.js";
 import { taskIdOf } from "./ids.js";
 
 /**
- * The job tag that stores a task's command (its type) in the producer's original spelling, if that differs from the
- * lower-case queue name. A task with a webhook always has this tag, because it makes the webhook use codeQ's format.
+ * The name of the job tag that stores a task's type ("command" in codeQ) as the producer spelled it. The tag is set if
+ * that spelling differs from the lower-case queue name. It is also set on every task with a webhook, because it makes
+ * the webhook use codeQ's format.
  */
 export const commandTag = "codeq.command";
 export const traceStateTag = "codeq.trace_state";
@@ -34,7 +35,7 @@ export function queueOf(command: string): string {
 
 type Tags = Record<string, string | undefined>;
 
-/** Returns the tags of a job that this API uses. */
+/** Reads the `codeq.*` tags from a job's stored tags. */
 export function tagsOf({ tags }: Pick<JobRecord, "tags">): Tags {
   if (tags.length === 0) return {};
   const [command, state, attempts] = new StoredJson(tags).fields(commandTag, traceStateTag, maxAttemptsTag);
@@ -51,8 +52,8 @@ export function commandOf(record: Pick<JobRecord, "tags" | "queue">, tags = tags
 }
 
 /**
- * Returns a task's attempt count and limit. Each delivery counts. With `attemptCounting: codeq`, each nack and each
- * expired lease counts too.
+ * Returns a task's `attempts` and `maxAttempts` as codeQ reports them. Each delivery to a worker counts as one attempt.
+ * With the setting `attemptCounting: codeq`, each nack and each expired lease counts as an additional attempt.
  */
 export function attemptsOf(
   { attempt, maxRetries, failuresTotal }: Pick<JobRecord, "attempt" | "maxRetries" | "failuresTotal">,
@@ -61,7 +62,8 @@ export function attemptsOf(
   const maxAttempts = Number(tags[maxAttemptsTag]);
   if (!(Number.isInteger(maxAttempts) && Math.ceil(maxAttempts / 2) === maxRetries))
     return { attempts: attempt, maxAttempts: maxRetries };
-  // Retrying a dead job resets `attempt` but not `failuresTotal`, so at most one failure per attempt is counted.
+  // Cap the number of failures at the number of attempts, because retrying a dead job resets `attempt` but not
+  // `failuresTotal`.
   return { attempts: attempt + Math.min(attempt, failuresTotal), maxAttempts };
 }
 
@@ -93,7 +95,7 @@ function errorOf(record: JobRecord, outcome?: Outcome): string {
   return last === leaseExpiredError ? "LEASE_EXPIRED" : last;
 }
 
-/** Converts a priority in either direction. codeQ's highest priority is 9, and Corvo's is 0. */
+/** Converts a codeQ priority to a Corvo priority, or the reverse. codeQ's highest priority is 9, and Corvo's is 0. */
 export const convertPriority = (priority: number): number => 9 - priority;
 
 /** Describes a job as a task of codeQ's REST API. `tenant` is empty for the default tenant. */

@@ -20,7 +20,10 @@ import { JobEnds } from "./wait.js";
 const batchMax = 100;
 const claimMax = 10;
 const claimWaitMax = 30;
-/** A claim returns before 30 s have passed, because codeQ's CLI gives up after exactly that time. */
+/**
+ * The longest time, in milliseconds, that a claim request waits for tasks. It is just under 30 s, because codeQ's CLI
+ * times out after exactly 30 s.
+ */
 const claimWaitMsMax = 29_500;
 const resultWaitMax = 60;
 

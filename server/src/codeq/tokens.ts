@@ -46,8 +46,8 @@ class StaticVerifier implements TokenVerifier {
 }
 
 /**
- * Accepts a token if any of several verifiers does. If none does and one is unavailable, it reports that instead of
- * rejecting the token.
+ * Accepts a token if any of several verifiers accepts it. If no verifier accepts the token and at least one verifier is
+ * unavailable, it throws that verifier's error instead of rejecting the token.
  */
 class AnyOf implements TokenVerifier {
   constructor(private readonly verifiers: readonly TokenVerifier[]) {}

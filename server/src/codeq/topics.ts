@@ -1,5 +1,5 @@
-// Implements codeQ's topics, which are named queue policies. codeQ stores them without applying them, and so does
-// Corvo.
+// Implements codeQ's topics, which are named sets of queue settings. As in codeQ, these settings are stored but have no
+// effect on tasks.
 
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
@@ -74,7 +74,7 @@ function invalid(field: string, why: string): RpcError {
 
 const fields = ["priorityTiers", "maxAttempts", "deadLetterTopicRef", "retentionSeconds", "maxConsumers"];
 
-/** Validates a policy, and returns it with its fields in codeQ's order. */
+/** Validates a topic's policy (its settings), and returns the policy with its fields in the order that codeQ uses. */
 function policyOf(topic: string, json: string): Record<string, unknown> {
   const given = parse(json);
   const unknown = Object.keys(given).find((name) => !fields.includes(name));
@@ -106,7 +106,7 @@ function policyOf(topic: string, json: string): Record<string, unknown> {
 function parse(json: string): Record<string, unknown> {
   if (Buffer.byteLength(json) > bodyBytesMax || jsonExcess(Buffer.from(json)))
     throw invalidRequest("invalid request body: too large");
-  // A body that is not JSON arrives here as a JSON string, so parsing cannot fail.
+  // `JSON.parse` cannot fail here, because a request body that is not JSON has already been wrapped in a JSON string.
   const value: unknown = JSON.parse(json === "" ? "{}" : json);
   if (typeof value !== "object" || value === null || Array.isArray(value))
     throw invalidRequest("invalid request body: must be one JSON object");

@@ -14,7 +14,10 @@ const seqMax = 2 ** 40;
  * so a large number of waiting callers is cheap.
  */
 export class JobEnds {
-  /** The functions that check whether a job has finished, by the job's sequence number. */
+  /**
+   * Maps a job's sequence number to one callback for each waiting caller. Each callback checks whether the job has
+   * finished, and if so ends the wait.
+   */
   private readonly waiting = new Map<number, Set<() => void>>();
   /** The sequence number of the last event that was checked. */
   private seen = 0;
@@ -74,7 +77,8 @@ export class JobEnds {
     const { events } = this.deps.replica.engine;
     const from = this.seen + 1;
     this.seen = events.lastSeq;
-    // If events were discarded before they were checked, any job may have finished.
+    // If the engine discarded some events before they were checked here, any job may have finished, so check all jobs
+    // that callers are waiting for.
     if (from < events.firstSeq) for (const seq of [...this.waiting.keys()]) this.check(seq);
     else for (let seq = from; seq <= this.seen; seq++) this.check(events.jobSeqAt(events.slot(seq)) % seqMax);
   }

@@ -4,7 +4,10 @@ import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 
 const writer = new Writer();
 
-/** Encodes a command for the engine with its generated writer, which accepts JSON as text or as bytes. */
+/**
+ * Encodes a command for the engine with `encoder`, a generated protobuf encoder. These encoders accept JSON fields
+ * either as text or as bytes.
+ */
 export function written<T>(encoder: (w: Writer, message: T) => void, message: T): Uint8Array {
   encoder(writer.reset(), message);
   return writer.copy();

@@ -32,16 +32,16 @@ interface Runs {
 const cache = new Map<string, CacheEntry>();
 
 /**
- * The options for croner. They allow no field for years, because a search through thousands of years would take
- * seconds.
+ * The options for the croner library. This mode rejects expressions with a year field, because searching through
+ * thousands of years would take seconds.
  */
 const cronerOptions = { mode: "5-or-6-parts", fixedTimeRule: "no-wildcard" } as const;
 
 const never: Runs = { after: () => undefined, *back() {} };
 
 /**
- * Reports whether any date matches a cron expression. Only 28 years are searched, because dates then fall on the same
- * weekdays again. By default, croner searches 400 years, which takes 200 ms for an expression like `0 0 5W * +6`.
+ * Reports whether any date matches a cron expression. Only 28 years are searched, because the calendar repeats after 28
+ * years. By default, croner searches 400 years, which takes 200 ms for an expression like `0 0 5W * +6`.
  */
 function matchesAnyDate(expression: string): boolean {
   if (expression.trim().startsWith("@")) return true;
@@ -68,8 +68,8 @@ function parsed(written: string, timezone: string): CacheEntry {
 
 /**
  * Returns the run times of a cron expression. As in Debian's cron, an expression counts either as an interval or as a
- * list of fixed times, and the two kinds behave differently when daylight saving time starts or ends. The hour field is
- * classified by the hours that it matches, so `2-23/24` is treated like `2`, and `0-23` like `*`.
+ * list of fixed times, and the two kinds behave differently when daylight saving time starts or ends. An expression is
+ * an interval if it matches all 24 hours, or if its seconds or minutes contain a wildcard or a step.
  */
 function runsOf(expression: string, zone: string): Runs {
   // This throws if the syntax is invalid.
@@ -141,7 +141,8 @@ export const calendar: Calendar = {
       one.fromMs = afterMs;
       return one.nextMs;
     } catch {
-      // The expression was valid when its schedule was created, so the library or the time zone data must have changed.
+      // Report that there is no next run. The expression was valid when its schedule was created, so an error here
+      // means that the cron library or the time zone data has changed.
       return 0;
     }
   },

@@ -1,5 +1,5 @@
-// Converts between UTC and local times, including those that a clock change skips or repeats. A local time is
-// represented by the Unix time that it would have in UTC.
+// Converts between UTC and local times, including local times that a daylight saving change skips or repeats. A local
+// time is stored as the Unix milliseconds at which a UTC clock shows the same date and time.
 
 /** No time zone has ever changed its offset by more than this. The largest change was when Samoa skipped a day. */
 const windowMs = 36 * 3_600_000;
@@ -20,8 +20,8 @@ export function offsetMs(zone: string, atMs: number): number {
 }
 
 /**
- * Returns an upper bound for the local times that have occurred in a zone up to `atMs`. Just after the clocks were set
- * back, this is later than the current local time.
+ * Returns an upper bound for the local times that a zone's clocks have shown up to the Unix time `atMs`. Shortly after
+ * the clocks were set back, this bound is later than the current local time.
  */
 export function latestLocalMs(zone: string, atMs: number): number {
   return atMs + Math.max(offsetMs(zone, atMs), offsetMs(zone, atMs - windowMs));

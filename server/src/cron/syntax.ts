@@ -46,8 +46,9 @@ export function isTimezone(name: string): boolean {
 }
 
 /**
- * Returns the same schedule in croner's syntax, with a field for seconds. Throws if a value is out of range. Nicknames like
- * `@daily`, terms like `5L` and other mistakes are left to croner.
+ * Translates a cron expression into the syntax of the croner library, and adds a field for seconds if there is none.
+ * Throws if a value is out of range. Shortcuts like `@daily` and terms like `5L` are passed on unchanged, and croner
+ * reports any other mistakes.
  */
 export function toCronerSyntax(expression: string): string {
   const parts = expression.trim().split(/\s+/);
@@ -80,7 +81,7 @@ function translateTerm(written: string, field: Field): string {
   return stepText !== undefined && values.length > 1 && from < to ? `${from}-${to}/${step}` : values.join(",");
 }
 
-/** Returns the number of a day or month whose name starts with the word, or else the word itself. */
+/** Converts the full or abbreviated name of a weekday or month to its number. Any other word is returned unchanged. */
 function numberOf(word: string, { min, names = [] }: Field): string {
   const index = names.findIndex((name) => name.startsWith(word.toLowerCase()));
   return index < 0 ? word : String(min + index);

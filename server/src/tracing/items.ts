@@ -21,20 +21,23 @@ export interface Items {
  */
 const head = Buffer.from([0x82, 0x08, traceparentBytes]);
 /**
- * The last two bytes of `head`, which are what the search looks for. The first is a control character that cannot occur
- * in JSON payloads, so false matches are rare and the search is fast.
+ * The last two bytes of `head`, which are searched for to find trace contexts in an encoded message. The first of the
+ * two is a control character that cannot occur in JSON payloads, so false matches are rare and the search is fast.
  */
 const searchBytes = head.subarray(1);
 
-/** Calls Buffer's `indexOf` directly on the array, because creating a Buffer would take as long as the search. */
+/**
+ * Finds the next occurrence of `searchBytes`. It calls Buffer's `indexOf` directly on the `Uint8Array`, because
+ * wrapping the array in a Buffer would take as long as the search.
+ */
 const indexOfContext = (buf: Uint8Array, from: number): number => Buffer.prototype.indexOf.call(buf, searchBytes, from);
 
 /** Returns false if it is certain that no item in this message has a trace context. */
 export const mayHaveContexts = (buf: Uint8Array): boolean => indexOfContext(buf, 0) >= 0;
 
 /**
- * If the byte search finds more than one false match per this many bytes, it is slower than decoding. It then stops and
- * lets the caller decode the item.
+ * The byte search for trace contexts gives up if it finds more than one false match per this many bytes, because
+ * decoding the item is then faster.
  */
 const bytesPerMiss = 64;
 
@@ -80,7 +83,8 @@ export function addContexts({ buf, starts, ends }: Items, added: readonly Added[
   // Each item grows by its context, and its length prefix may need one more byte.
   const room = added.length * (head.length + traceparentBytes + 1);
   const out = Buffer.allocUnsafe(room + buf.length);
-  out.set(buf, room); // `copyWithin` can then move the parts forward without creating views.
+  // Put the input at the end of `out`, so that `copyWithin` can move each part into place without creating views.
+  out.set(buf, room);
   let at = 0;
   let copied = 0;
   const copy = (start: number, end: number): void => {

@@ -39,7 +39,10 @@ export interface Operation {
   readonly call: SpanContext | undefined;
 }
 
-/** The open spans of one frame or batch, by the positions of their items. Items whose trace is not sampled have none. */
+/**
+ * The open spans for the jobs in one batch request or stream message, keyed by each job's position in the request. A
+ * job whose trace is not sampled has no span.
+ */
 export class SpanGroup {
   private spans = new Map<number, Span>();
 

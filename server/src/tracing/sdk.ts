@@ -30,9 +30,9 @@ export interface SdkOptions {
 export interface Sdk {
   /** The tracer for calls and their jobs. */
   readonly http: Tracer;
-  /** The tracer for log entries. */
+  /** The tracer for the spans of applied Raft log entries. */
   readonly store: Tracer;
-  /** Exports the remaining spans. It never rejects. */
+  /** Exports the remaining spans and shuts the SDK down. The promise never rejects. */
   close(): Promise<void>;
 }
 
@@ -65,7 +65,8 @@ export async function startSdk({ url, serviceName, sampling, clock, log }: SdkOp
     spanProcessors: [new sdk.BatchSpanProcessor(exporter, limits)],
   });
   const [http, store] = ["corvo/http", "corvo/store"].map((name) => new Tracer(api, provider.getTracer(name), clock));
-  // The SDK reports a full queue, and spans that the collector has rejected, only through its global logger.
+  // Install a global OpenTelemetry logger, because that is the SDK's only way to report that its span queue is full or
+  // that the collector rejected spans.
   const ignore = (): void => {};
   api.diag.setLogger(
     { error: warn, warn, info: ignore, debug: ignore, verbose: ignore },
@@ -77,7 +78,7 @@ export async function startSdk({ url, serviceName, sampling, clock, log }: SdkOp
         warn("the collector did not accept the last spans in time");
         resolve();
       });
-      // A failed export has already been reported.
+      // Errors are ignored here, because `reportingFailures` has already logged any failed export.
       void provider.shutdown().catch(ignore).then(cancel).then(resolve);
     });
   return { http, store, close };

@@ -2,12 +2,18 @@
 
 import { digitOf } from "./context.js";
 
-/** Above this number of jobs the oldest are forgotten, and their acknowledgements get no spans. */
+/**
+ * The maximum number of traced jobs to remember. Above this limit, the oldest job is forgotten, and its acknowledgement
+ * gets no span.
+ */
 const leasesMax = 10_000;
 /** A job is identified by this many hexadecimal digits at the end of its ID. */
 const digits = 6;
 
-/** A set of job IDs that works directly on a request's bytes. IDs that end with the same digits count as the same. */
+/**
+ * A set of job IDs that reads the IDs directly from an encoded request, without creating strings. It compares only the
+ * last six hexadecimal digits, so IDs with the same ending count as equal.
+ */
 export class TracedLeases {
   private readonly tails = new Set<number>();
   /**
@@ -33,7 +39,7 @@ export class TracedLeases {
     }
   }
 
-  /** Removes an ID. Returns whether it was in the set. */
+  /** Removes the job ID that ends at the offset `end` in `buf`. Returns whether the ID was in the set. */
   take(buf: Uint8Array, end: number): boolean {
     return this.counts[(digitOf(buf[end - 2]) << 4) | digitOf(buf[end - 1])] > 0 && this.remove(tailOf(buf, end));
   }

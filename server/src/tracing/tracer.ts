@@ -1,4 +1,4 @@
-// Starts and ends spans with OpenTelemetry's tracer. This module, like all others of the server, imports only types
+// Starts and ends spans with OpenTelemetry's tracer. Like the rest of the server, this module has only type imports
 // from OpenTelemetry, so that the library is not loaded while tracing is off.
 import type { Clock } from "@corvo/protocol";
 import type * as otel from "@opentelemetry/api";
@@ -23,7 +23,10 @@ export interface SpanStart {
   links?: otel.Link[];
 }
 
-/** Starts spans, all of which are recorded. Callers must therefore ask `Sampling` first. */
+/**
+ * Starts spans. Every span that it starts is recorded, so callers must first check with `Sampling` that the trace is
+ * sampled.
+ */
 export class Tracer {
   constructor(
     private readonly api: Pick<typeof otel, "trace" | "ROOT_CONTEXT">,

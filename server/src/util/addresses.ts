@@ -65,7 +65,8 @@ export function namesClient(header: Headers): boolean {
 }
 
 /**
- * Only this many addresses at the end of the header are read, because a client can have written thousands before them.
+ * Only the last `hopsMax` addresses in `X-Forwarded-For` are read, because a client can put thousands of addresses at
+ * the start of the header.
  */
 const hopsMax = 16;
 

@@ -77,7 +77,7 @@ export class CallContext implements HandlerContext {
   readonly timeoutMs = (): number | undefined =>
     this.call.deadlineMs === undefined ? undefined : Math.max(0, this.call.deadlineMs - this.clock.monotonicMs());
 
-  /** Copies the headers and trailers that the service has set to the call. */
+  /** Copies the response headers and trailers that the service has set into the underlying `Call`, which sends them. */
   sendHeaders(): void {
     for (const [name, value] of this.headersOut ?? []) this.call.addHeader(name, value);
     for (const [name, value] of this.trailersOut ?? []) this.call.addTrailer(name, value);

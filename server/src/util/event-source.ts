@@ -7,12 +7,15 @@ import type { NodeRequest, NodeResponse } from "@corvo/transport";
 
 const reconnectMs = 1000;
 
-/** Returns the ID in `/api/v1/jobs/{id}/output`, which may have a query, or undefined for any other URL. */
+/**
+ * Returns the job ID from a URL of the form `/api/v1/jobs/{id}/output`, with or without a query string. Returns
+ * undefined for any other URL.
+ */
 export function outputJobId(url: string): string | undefined {
   return /^\/api\/v1\/jobs\/([^/?]+)\/output(?:\?|$)/.exec(url)?.[1];
 }
 
-/** Reports whether a request follows a job's output in the way that an `EventSource` does. */
+/** Reports whether a request looks like a browser's `EventSource` that is following a job's output. */
 export function isOutputEventSource({ url = "", headers }: NodeRequest): boolean {
   return outputJobId(url) !== undefined && headers.accept === "text/event-stream" && !url.includes("follow=false");
 }

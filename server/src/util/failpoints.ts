@@ -4,8 +4,8 @@ import { setFailpointHook } from "@corvo/protocol";
 let passed: (name: string) => void = () => {};
 
 /**
- * Takes the value of `CORVO_FAILPOINT`, which is `name:n`, and kills this process the n-th time that it passes that
- * failpoint.
+ * Arranges for this process to be killed at a failpoint. `given` is the value of `CORVO_FAILPOINT`, in the form
+ * `name:n`. The process is killed the n-th time that it reaches the failpoint `name`.
  */
 export function killAtFailpoint(given: string | undefined): void {
   if (given === undefined || given === "") return;

@@ -1,5 +1,6 @@
-// Implements `RunningServer.idle()`, which tests use to wait for background work instead of polling. That work
-// continues after a request has its response: the search index is updated, events are sent, and webhooks are delivered.
+// Implements `RunningServer.idle()`, which tests use to wait for background work instead of polling. Background work is
+// what continues after a request has been answered, such as updating the search index, sending events and delivering
+// webhooks.
 import type { Clock } from "@corvo/protocol";
 
 /** A part of the server that works in the background. */
@@ -19,7 +20,7 @@ export interface BackgroundWork {
  */
 export async function whenAllIdle(clock: Clock, parts: () => readonly BackgroundWork[]): Promise<void> {
   for (;;) {
-    // Work that is planned for the end of this turn of the event loop starts first.
+    // Before checking, let any work that is scheduled for the end of this event loop turn start.
     await new Promise<void>((resolve) => clock.soon(resolve));
     const busy = parts().find((part) => !part.isIdle);
     if (busy === undefined) return;

@@ -29,7 +29,7 @@ export function openLog(level: (typeof levels)[number], format: "text" | "json")
   return withoutFloods(openOutput(level, format));
 }
 
-/** The maximum number of lines with the same message within `floodMs`. */
+/** At most this many lines with the same message are logged in each period of `floodMs` milliseconds. */
 const sameLinesMax = 100;
 const floodMs = 10_000;
 

@@ -1,5 +1,5 @@
-// Converts between the engine's values and those of RPCs: it decodes and encodes messages, builds timestamps, and turns
-// the engine's errors into exceptions.
+// Provides helpers for RPC handlers that decode and encode protobuf messages, build timestamps, and turn the engine's
+// errors into exceptions.
 import {
   create,
   type DescField,
@@ -67,8 +67,8 @@ export function encode<M extends DescMessage>(schema: M, response: MessageInitSh
 }
 
 /**
- * Wraps an encoded message as a field for a response's `$unknown` list. A long response can then be encoded piece by
- * piece, over several turns of the event loop.
+ * Wraps an already encoded message so that it can be added to a response's `$unknown` list, whose bytes protobuf copies
+ * to the output unchanged. This lets a long response be encoded piece by piece, over several turns of the event loop.
  */
 export function encodedField({ number: no }: DescField, bytes: Uint8Array): UnknownField {
   return { no, wireType: WireType.LengthDelimited, data: new BinaryWriter().bytes(bytes).finish() };

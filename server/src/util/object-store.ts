@@ -25,7 +25,7 @@ export interface ObjectStore {
 }
 
 /**
- * The maximum size of a backup object, both before and after compression. The largest objects hold a single log entry
- * of 32 MiB.
+ * The maximum size of a backup object in bytes, both before and after compression. It leaves room for the largest
+ * objects, which hold a single Raft log entry of 32 MiB.
  */
 export const objectBytesLimit = 80 * 1024 * 1024;

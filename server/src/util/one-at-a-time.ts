@@ -3,8 +3,8 @@ import type { Reason } from "@corvo/protocol";
 import { rejected } from "@corvo/transport";
 
 /**
- * Allows one operation of a kind at a time. `enter` throws while another is running, and returns the function that ends
- * the operation.
+ * Allows only one operation of a given kind to run at a time. `enter` throws if an operation is already running.
+ * Otherwise it returns a function to call when the operation has finished.
  */
 export class OneAtATime {
   private busy = false;

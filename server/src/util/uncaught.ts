@@ -1,4 +1,5 @@
-// Decides which unexpected errors end the process. By default all of them do, because its state is then unknown.
+// Decides which unexpected errors end the process. By default every such error does, because the server's state may be
+// inconsistent afterwards.
 import type { Log } from "./log.js";
 
 /**
@@ -12,7 +13,10 @@ export function isConnectionError(cause: unknown): boolean {
   return connectionErrorCodes.test(String((cause as { code?: unknown } | undefined)?.code));
 }
 
-/** The rejection of a promise that was passed to `detach`. */
+/**
+ * Wraps the error of a promise that was passed to `detach`, so that the handler for uncaught exceptions logs it instead
+ * of exiting.
+ */
 class BackgroundTaskFailed extends Error {
   override name = "BackgroundTaskFailed";
 }

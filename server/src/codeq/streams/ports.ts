@@ -1,5 +1,5 @@
-// codeQ clients expect its two gRPC streams on separate ports. These ports may be reachable from other networks than
-// the port of `--bind`, so they serve nothing but the streams and health checks.
+// Opens the extra ports on which codeQ clients expect the worker and producer gRPC streams. These ports may be
+// reachable from networks that cannot reach the main port (`--bind`), so they serve only the streams and health checks.
 
 import { ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
 import { WorkerStream } from "@corvo/gen/workerpb/worker_pb.js";
@@ -8,16 +8,16 @@ import { openPort } from "../../api/open-port.js";
 import type { StreamAddress } from "../../config/codeq/settings.js";
 import type { CodeqDeps } from "../deps.js";
 
-/** Returns the paths that the stream ports serve. */
+/** Returns the URL paths that are served on the extra ports for codeQ's gRPC streams. */
 export function streamPortPaths(probePaths: ReadonlySet<string>): Set<string> {
   const methods = [WorkerStream.method.stream, ProducerStream.method.stream];
   return new Set([...methods.map(methodPath), ...probePaths]);
 }
 
 /**
- * Opens the ports for codeQ's gRPC streams, which share the connection limit of `main`. Returns a map from the name
- * used in log messages to the port. If another process is using a port, a default port is skipped, but an explicitly
- * configured port causes an error.
+ * Opens the extra ports for codeQ's gRPC streams, and returns them keyed by their names in log messages. They share the
+ * connection limit of the `main` port. If another process already uses a port, this function skips it if it is a
+ * default port, and throws if it was configured explicitly.
  */
 export async function openStreamPorts(deps: CodeqDeps, main: Port): Promise<Map<string, Port>> {
   const { workerStream, producerStream } = deps.options.codeq;

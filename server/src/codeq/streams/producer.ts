@@ -22,7 +22,7 @@ import type { Move, OpenSession } from "./tenant-streams.js";
 type ServerEventInit = MessageInitShape<typeof ServerEventSchema>;
 type Ack = MessageInitShape<typeof CreateAckSchema>;
 
-/** Returns the function that opens sessions of `producerpb.ProducerStream` in one shard. */
+/** Returns a function that handles each new `producerpb.ProducerStream` gRPC stream for one shard. */
 export function producerStream(deps: CodeqDeps): OpenSession {
   const creator = new TaskCreator(deps);
   return (call, out, move) => new ProducerSession(deps, call, out, move, creator);
@@ -75,8 +75,8 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
   }
 
   /**
-   * Counts tasks against a Corvo key's rate limit. Returns an error for each task if it is exceeded, and otherwise
-   * undefined.
+   * Counts new tasks against the rate limit of the caller's Corvo API key. If the limit is exceeded, it returns an
+   * error response for each task. Otherwise it returns undefined.
    */
   private limited(seqs: readonly bigint[]): Ack[] | undefined {
     const { caller, stream, access } = this;
@@ -110,7 +110,10 @@ class ProducerSession extends Session<typeof ProducerEventSchema, typeof ServerE
   }
 }
 
-/** Converts a task from the stream. If the task is invalid, it returns the error message instead. */
+/**
+ * Converts a `CreateTask` message from the stream to a `NewTask`. If the task is invalid, it returns the error message
+ * instead.
+ */
 function newTask(task: CreateTask): NewTask | string {
   const { payload } = task;
   const command = task.command.trim();

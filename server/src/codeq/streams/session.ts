@@ -1,4 +1,5 @@
-// The base of codeQ's producer and worker streams. It handles authentication, backpressure and memory limits.
+// Provides the base class for codeQ's producer and worker streams, which handles authentication, backpressure and
+// memory limits.
 
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { type Access, type BidiStream, type Call, type MessageSink, RpcError, rejected } from "@corvo/transport";
@@ -17,8 +18,8 @@ const busyMax = 256;
 /** The maximum total size of the events that one stream processes at the same time. */
 const busyBytesMax = 4 * 1024 * 1024;
 /**
- * The maximum number of requests for tasks that may be waiting on one stream. They do not count towards `busyMax`,
- * because waiting requests could otherwise stop the server from reading the worker's results.
+ * The maximum number of `Ready` events (requests for tasks) that may be waiting on one stream. They do not count
+ * towards `busyMax`, because they could otherwise stop the server from reading the worker's results.
  */
 const waitingMax = 10_000;
 /**
@@ -27,7 +28,7 @@ const waitingMax = 10_000;
  */
 const waitingBytesMax = 32 * 1024;
 
-/** A stream must authenticate within this time. */
+/** A new stream is closed unless the client authenticates within this many milliseconds. */
 const helloMs = 10_000;
 
 /** The maximum number of tasks or results in one event. */
@@ -47,8 +48,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   private readonly waitingParts: CallParts;
   private readonly cancelHelloTimer: () => void;
   /**
-   * If another shard owns the caller's namespace or another node leads that shard, this is the stream that took over
-   * after authentication. All messages are passed on to it.
+   * The stream handler that took over after authentication, if the caller's namespace belongs to another shard or
+   * another node leads that shard. When this is set, all messages are passed on to that handler.
    */
   private successor: BidiStream | undefined;
   private leave = (): void => {};
@@ -72,7 +73,10 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   /** Authenticates the first event, and returns the caller and the response. An exception ends the stream. */
   protected abstract hello(event: MessageShape<Event>): Promise<[CodeqCaller, MessageInitShape<Answer>]>;
   protected abstract handle(event: MessageShape<Event>, call: Call): Promise<MessageInitShape<Answer> | undefined>;
-  /** Reports whether an event waits for tasks, so that its response can take as long as the stream lasts. */
+  /**
+   * Reports whether an event is a request for tasks. Such a request has no timeout, and may wait for as long as the
+   * stream is open.
+   */
   protected abstract waits(event: MessageShape<Event>): boolean;
 
   message(bytes: Uint8Array): void | Promise<void> {
@@ -115,7 +119,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   }
 
   /**
-   * Called when the client has stopped sending. Running events are finished, and those that wait for tasks are aborted.
+   * Called when the client has stopped sending. Aborts the requests that are waiting for tasks, and waits for all other
+   * events to finish.
    */
   async end(): Promise<void> {
     if (this.successor !== undefined) return this.successor.end();
@@ -126,7 +131,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
   }
 
   private async begin(event: MessageShape<Event>, bytes: Uint8Array): Promise<void> {
-    // The caller's API key may be so new that this node has not applied its creation yet, so the node catches up first.
+    // Wait until this node has caught up with the leader before authenticating. The caller's API key may be so new that
+    // this node does not know it yet.
     await this.deps.namespaces.catchUp(() => !this.stream.aborted);
     const [caller, response] = await this.hello(event);
     this.cancelHelloTimer();

@@ -31,12 +31,12 @@ const leaderWaitMs = 10_000;
 const relayedHeader = "corvo-relayed";
 
 /**
- * Hands a stream over to the shard and node that serve the authenticated caller. Returns the stream that takes over, or
- * undefined if the current stream is already in the right place.
+ * Hands a stream over to the shard and node that serve the authenticated caller. Returns the handler that takes over,
+ * or undefined if the current shard and node already serve the caller.
  */
 export type Move = (caller: CodeqCaller) => Promise<BidiStream | undefined>;
 
-/** Opens a session in one particular shard. */
+/** Creates the handler for a new codeQ stream in one particular shard. */
 export type OpenSession = (call: Call, out: MessageSink, move: Move) => BidiStream;
 
 /** Opens each stream in shard 0, and moves it to its tenant's shard once the caller is known. */
@@ -76,7 +76,8 @@ export class TenantStreams implements BidiHandler {
 
 /** Proxies a client's stream to the node at `address` over gRPC, forwarding messages in both directions. */
 function relay({ http }: Cluster, address: string, call: Call, out: MessageSink): BidiStream {
-  // The messages are already decoded, so the headers that describe their encoding no longer apply.
+  // Drop the headers that describe how the client encoded its messages, because the messages are forwarded as plain,
+  // uncompressed gRPC.
   const kept = [...call.headers()].filter(([name]) => !/^(content|grpc|connect|accept)-|^te$/.test(name));
   const headers = {
     ...withoutConnection(Object.fromEntries(kept)),
@@ -103,8 +104,8 @@ function relay({ http }: Cluster, address: string, call: Call, out: MessageSink)
 }
 
 /**
- * Forwards the other node's messages as fast as the client reads them, and ends the stream with the other node's
- * status.
+ * Forwards the responses of a relayed stream from the other node to the client, as fast as the client reads them. Then
+ * ends the client's stream with the gRPC status that the other node sent.
  */
 export async function forwardResponses(stream: ClientHttp2Stream, out: MessageSink): Promise<void> {
   const status: IncomingHttpHeaders = {};

@@ -37,7 +37,10 @@ type ServerEventInit = MessageInitShape<typeof ServerEventSchema>;
  */
 const waitMs = 60_000;
 const retryMs = 1000;
-/** The maximum size of a message, because gRPC clients end their stream if they receive a larger one. */
+/**
+ * The maximum size, in bytes, of a message to the worker. gRPC clients close their stream if they receive a larger
+ * message.
+ */
 const bytesMax = 4 * 1024 * 1024;
 /**
  * The maximum bytes of claimed tasks that one stream holds in memory while its client reads too slowly. This keeps one
@@ -63,7 +66,7 @@ function need(scope: string, method: DescMethod): (caller: CodeqCaller) => boole
   return (caller) => (caller.isOfCorvo ? caller.identity.may(access) : caller.rights.scopes.includes(scope));
 }
 
-/** Returns the function that opens sessions of `workerpb.WorkerStream` in one shard. */
+/** Returns a function that handles each new `workerpb.WorkerStream` gRPC stream for one shard. */
 export function workerStream(deps: CodeqDeps): OpenSession {
   const claims = new TaskClaims(deps);
   const holder = new TaskHolder(deps);
@@ -137,8 +140,8 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   /**
-   * Waits for tasks, and responds exactly once. Clients never repeat a `Ready` event, so transient errors are retried
-   * here instead of being reported.
+   * Handles a worker's `Ready` event: waits for tasks, and responds exactly once. Clients never repeat a `Ready` event,
+   * so transient errors are retried here instead of being reported.
    */
   private async ready({ commands, leaseSeconds, count }: Ready, call: Call): Promise<ServerEventInit | undefined> {
     const options = { commands, leaseSeconds, count: Math.min(Math.max(1, count), batchMax), waitMs, bytesMax };
@@ -167,9 +170,10 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   /**
-   * Sends claimed tasks to the worker. If the client is reading slowly, the tasks are held here, as far as memory
-   * allows, instead of in the send buffer. If the stream then ends, held tasks can be put back in their queues at once.
-   * That is not safe for buffered tasks, because the worker may have received them.
+   * Sends claimed tasks to the worker. If the client is reading slowly, this method waits before it writes the tasks to
+   * the send buffer, as long as there is memory to hold them. If the stream ends during that wait, the tasks are put
+   * back in their queues at once. Tasks in the send buffer cannot be put back, because the worker may have received
+   * them.
    */
   private async deliver(jobs: JobBrief[], asBatch: boolean, call: Call): Promise<undefined> {
     const bytes = memoryOfEvent(
@@ -190,14 +194,15 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
     const event: ServerEventInit["event"] = asBatch
       ? { case: "taskBatch", value: { tasks } }
       : { case: "task", value: { task: tasks[0] } };
-    // The send is not awaited, because this function would keep the jobs in memory meanwhile.
+    // Return the promise instead of awaiting it, because an `await` would keep `jobs` in memory until the send has
+    // finished.
     return this.send({ event })?.then(nothing);
   }
 
   /**
-   * Handles a batch of task results. Successful results without an error are acknowledged together in one Raft command,
-   * and the others are handled individually. A successful result is also handled individually if it follows another
-   * kind of result for the same task, so that their order is kept.
+   * Handles a batch of task results. Successful results are acknowledged together in one Raft command, and all other
+   * results are handled individually. If a task has several results in the batch, and an earlier result must be handled
+   * individually, its later results are too, so that their order is kept.
    */
   private async results(results: readonly Result[], call: Call): Promise<Acknowledged[]> {
     const others = new Set<string>();
@@ -293,7 +298,10 @@ const missingScope = errorEvent("PermissionDenied", "missing scope");
 
 const strict = new TextDecoder("utf-8", { fatal: true });
 
-/** Returns the text of a JSON object, an empty string for no bytes, or undefined for anything else. */
+/**
+ * Decodes the bytes as text if they contain a valid JSON object. Returns an empty string if `bytes` is empty, and
+ * undefined if it contains anything else.
+ */
 function objectText(bytes: Uint8Array): string | undefined {
   if (bytes.length === 0) return "";
   // This avoids `JSON.parse`, which takes seconds for a message of 16 MiB.

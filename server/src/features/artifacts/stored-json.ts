@@ -3,9 +3,9 @@
 import { type ByteRange, eachJsonField, eachJsonItem, isNamed, textOf } from "@corvo/protocol";
 
 /**
- * An unparsed JSON value in a job's tags or checkpoint. Clients can write any JSON there, so this class only ever
- * parses strings. Parsing objects would be unsafe: one could be mistaken for a value of another type, and `JSON.parse`
- * takes 75 ms for 256 KB of nested objects.
+ * Wraps an unparsed JSON value from a job's tags or checkpoint, and parses only the strings that are asked for. Clients
+ * can store any JSON there, so parsing the whole value would be unsafe: a field could have an unexpected type, and
+ * `JSON.parse` takes 75 ms for 256 KB of nested objects.
  */
 export class StoredJson {
   constructor(
@@ -19,7 +19,10 @@ export class StoredJson {
     return this.buf[start] === 0x22 ? (JSON.parse(textOf(this.buf, start, end)) as string) : undefined;
   }
 
-  /** Returns the fields with these names in the same order, with undefined for each one that is missing. */
+  /**
+   * Returns the values of the named fields of this JSON object, in the order of `names`. A missing field gives
+   * undefined.
+   */
   fields(...names: string[]): (StoredJson | undefined)[] {
     const { buf, range } = this;
     const found: StoredJson[] = [];

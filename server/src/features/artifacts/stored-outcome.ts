@@ -8,11 +8,14 @@ import { StoredJson } from "./stored-json.js";
 /** What a codeQ worker has reported in addition to a job's result. It is stored in the checkpoint's field `codeq`. */
 export interface Outcome {
   /**
-   * Set if the worker reported the task as failed, which Corvo stores as a cancelled job. A retry keeps the checkpoint
-   * and with it this field, so the field is ignored unless the job is currently cancelled.
+   * Set if the worker reported the task as failed, in which case Corvo cancels the job. This field is still present
+   * after the job is retried, so it is ignored unless the job is currently cancelled.
    */
   status?: "FAILED";
-  /** The result of a failed task, as JSON text. A completed job stores its result in the usual place. */
+  /**
+   * The result of a failed task, as JSON text. The result of a completed task is stored in the job's own `result` field
+   * instead.
+   */
   result?: string;
   error?: string;
   /**
@@ -30,8 +33,8 @@ export interface StoredArtifact {
 const artifactsMark = Buffer.from('"artifacts"');
 
 /**
- * Reports whether a text is valid JSON. A result must be, because it is inserted unchanged into responses and signed
- * callbacks.
+ * Reports whether a text is valid JSON. A stored result must be valid JSON, because it is inserted unchanged into
+ * responses and signed callbacks.
  */
 function isJson(text: string): boolean {
   const bytes = Buffer.from(text);
@@ -43,7 +46,10 @@ function artifactIn(item: StoredJson): StoredArtifact[] {
   return name !== undefined && url !== undefined ? [{ name, url }] : [];
 }
 
-/** Returns the outcome in a job's checkpoint, without any fields that have an unexpected type. */
+/**
+ * Reads what a codeQ worker reported (result, error and artifacts) from a job's checkpoint. Fields with an unexpected
+ * type are left out.
+ */
 export function outcomeOf({ state, checkpoint }: Pick<JobRecord, "state" | "checkpoint">): Outcome {
   const [codeq] = new StoredJson(checkpoint).fields("codeq");
   if (codeq === undefined) return {};
@@ -58,7 +64,10 @@ export function outcomeOf({ state, checkpoint }: Pick<JobRecord, "state" | "chec
   };
 }
 
-/** Returns a finished job's artifacts, from its acknowledgement or else from its checkpoint. */
+/**
+ * Returns a finished job's artifacts. They come from the job's `artifacts` field if it is set, and otherwise from the
+ * job's checkpoint.
+ */
 export function artifactsOf(job: Pick<JobRecord, "state" | "checkpoint" | "artifacts">): StoredArtifact[] {
   const { state, checkpoint, artifacts } = job;
   if (artifacts !== undefined) return artifacts;

@@ -1,5 +1,5 @@
 // Turns the job IDs of a bulk request into a list of jobs, oldest first. A request can have hundreds of thousands of
-// IDs, so the work is done in steps that let other requests run.
+// IDs, so the work is split into steps, and other requests can run between the steps.
 
 import type { BulkTaskRecord, Reads } from "@corvo/engine";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
@@ -9,7 +9,7 @@ import { type Call, Turn } from "@corvo/transport";
 import { whileWanted } from "../../rpc/long-requests.js";
 import { sortSteps } from "./sort-steps.js";
 
-/** Other work can run after this many IDs have been parsed. */
+/** The number of job IDs that are parsed in one step. Other requests can run between steps. */
 const stepIds = 1_000;
 
 /**
@@ -25,11 +25,14 @@ export interface Chosen {
   unknown: number;
   /** The jobs that the filter could not test, because their payloads are damaged. */
   damagedJobIds?: string[];
-  /** The state that each job had in the preview. If this is set, jobs that have changed since then are skipped. */
+  /**
+   * The state that each job had when the bulk action was previewed. If this is set, the action skips jobs that have
+   * changed since the preview.
+   */
   states?: Uint8Array;
   /**
-   * The newest fencing token and the Raft log index at the time of the preview. They are used to detect jobs that have
-   * changed since then.
+   * The newest fencing token and the Raft log index at the time when the bulk action was previewed. The engine uses
+   * them to detect jobs that have changed since the preview.
    */
   since?: BulkTaskRecord["since"];
 }
@@ -78,14 +81,14 @@ function* readIds(
     if (asked.size % stepIds === 0) yield;
     const id = parseJobId(text);
     const seq = id === undefined ? 0 : reads.seqOf(id);
-    if (id !== undefined && seq >= 1) named.push({ seq, ...id }); // No job has a lower number.
+    if (id !== undefined && seq >= 1) named.push({ seq, ...id }); // Sequence numbers start at 1.
   }
   return { asked: asked.size, named: yield* sortSteps(named, (a, b) => a.seq - b.seq) };
 }
 
 /**
- * Reports whether the creation times rise with the sequence numbers, as they do for real jobs. If not, at least one ID
- * is invalid, and only reading the jobs shows which.
+ * Reports whether the creation times in these job IDs are in the same order as their sequence numbers, which is always
+ * true for real jobs. If they are not, at least one ID is invalid, and the jobs must be read to find out which.
  */
 function inOrder(named: readonly ParsedId[]): boolean {
   return named.every(

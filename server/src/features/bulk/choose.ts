@@ -25,7 +25,10 @@ import type { BulkRunner } from "./runner.js";
 
 /** The maximum number of jobs in one bulk action. */
 const bulkJobsMax = 2_000_000;
-/** The time limit for running a filter. If the filter needs a scan, the limit applies to each part of the scan. */
+/**
+ * The time limit, in milliseconds, for finding the jobs that match a filter. If the search index has to scan the jobs
+ * in several parts, each part gets this much time.
+ */
 const selectMsMax = 30_000;
 
 export interface BulkContext extends SearchDeps {
@@ -40,8 +43,9 @@ export function whoSeesThis(call: Call): string {
 }
 
 /**
- * Selects the jobs of a bulk action. `approve` and `reject` must not affect a job that was put on hold after the
- * request or its preview, so for these actions the result also records when the jobs were selected.
+ * Selects the jobs of a bulk action. `approve` and `reject` must not affect a job that was put on hold after the jobs
+ * were selected. For these two actions, the result therefore includes `since`, the position in the Raft log at the time
+ * of the selection.
  */
 export async function choose(deps: BulkContext, call: Call, request: BulkRequest): Promise<Chosen> {
   if (request.action !== "approve" && request.action !== "reject") return chooseJobs(deps, call, request);
@@ -95,7 +99,8 @@ export async function select(deps: BulkContext, call: Call, given: SearchFilter,
   const conditions = Object.values(filter).filter(
     (value) => value !== undefined && value !== "" && value !== false && !(Array.isArray(value) && value.length === 0),
   );
-  // Empty values normally do not count as conditions. An empty `limitKey` and `suspended: false` are exceptions.
+  // Reject a filter without conditions. Empty and false values were left out of `conditions` above, but an empty
+  // `limitKey` and `suspended: false` are real conditions.
   if (conditions.length === 0 && filter.limitKey === undefined && filter.suspended === undefined)
     throw required("A bulk filter needs at least one condition, such as a queue or a state.", "filter");
   const view = await fresh(deps, call, minIndex);
@@ -118,7 +123,10 @@ export function checkAction(action: string, queue: string, priority: string): vo
     throw required("priority is required for change_priority action", "priority", "BULK_ERROR");
 }
 
-/** Validates a filter's `payload_jq`. This is done even if the request has IDs and so does not use the filter. */
+/**
+ * Throws if a filter's `payload_jq` expression is invalid. The expression is checked even if the request lists job IDs,
+ * in which case the filter is not used.
+ */
 export function checkCondition(payloadJq: string): void {
   try {
     if (payloadJq !== "") jqCondition(payloadJq);

@@ -22,9 +22,9 @@ const readBytesMax = 1024 * 1024;
 /** The maximum number of bytes that one of a job's dependencies adds to a command, including its queue name. */
 const dependencyBytes = 320;
 /**
- * A bulk action gives up on the remaining jobs after this many rounds without progress. That happens if every job
- * changes while its record is being read. A command that is too large to finish at once still handles at least one job,
- * so it counts as progress.
+ * A bulk action gives up on the remaining jobs after this many rounds in which no job got an outcome. That happens if
+ * every job changes while its record is being read from disk. Large commands do not cause it, because the engine
+ * handles at least one job of every command.
  */
 const triesMax = 8;
 
@@ -43,7 +43,8 @@ export interface BulkWork {
   /** The positions in `seqs` of the jobs that have no outcome yet. */
   places: number[];
   /**
-   * The serial number of the background task that runs this action, or 0 if the action runs directly in the request.
+   * The serial number of the background task that runs this bulk action, or 0 if the action runs synchronously while
+   * the client waits.
    */
   task: number;
   block: number;
@@ -63,17 +64,17 @@ export interface BulkWork {
    */
   caller: Caller & { client?: string };
   /**
-   * Makes the request safe to retry when it does not run as a background task. Each command gets this ID plus a
-   * consecutive number. A retry therefore receives the stored outcomes of the commands that already ran, and then
-   * continues with the remaining jobs.
+   * The request ID and hash that make a synchronous bulk request safe to retry. Each Raft command is identified by this
+   * ID plus a consecutive number. A retry therefore receives the stored outcomes of the commands that already ran, and
+   * then continues with the remaining jobs.
    */
   request?: { id: string; hash: Uint8Array };
 }
 
 /**
  * Applies a bulk action to the jobs in `work`, and returns each job's outcome by its index in `work.seqs`. Throws if
- * the engine rejects a whole command. `prepared` can hold items that `itemsOf` built in advance. Any that turn out to
- * be outdated are built again.
+ * the engine rejects a whole command. To save time, the caller can call `itemsOf` in advance and pass the result as
+ * `prepared`. If a job has changed since then, its item is built again.
  */
 export async function runChunk(
   replica: ChunkLog,
@@ -122,8 +123,9 @@ export interface Item {
 }
 
 /**
- * Builds the request for each job, with the archive record if the job has finished. If the records are large, some
- * finished jobs are left for a later call.
+ * Encodes the bulk action's request for each job. The request for a finished job includes the job's record from the
+ * archive. If these records exceed `readBytesMax`, the remaining finished jobs are left out, and the caller must ask
+ * for them again.
  */
 export async function itemsOf(
   replica: ChunkLog,
@@ -175,8 +177,8 @@ export async function itemsOf(
 type Records = Map<number, FinishedJob & { dependencies: readonly number[] }>;
 
 /**
- * Reads job records from the archive until their total size reaches `readBytesMax`. `isAll` is true if reading did not
- * stop at that limit, so a job that is missing from `records` has no readable record.
+ * Reads job records from the archive until their total size reaches `readBytesMax`. `isAll` is true if the limit was
+ * not reached. In that case, any job that is missing from `records` has no readable record.
  */
 async function readRecordsUpToLimit(
   { engine }: ChunkLog,
@@ -202,9 +204,9 @@ async function readRecordsUpToLimit(
 }
 
 /**
- * Writes one bulk command to the Raft log, and returns each job's index and outcome. If an earlier attempt of the same
- * request already sent a command with this `number`, the engine returns that command's outcomes instead, which may be
- * for different jobs.
+ * Writes one bulk command to the Raft log, and returns each job's index and outcome. `number` is the command's position
+ * within the client's request. If the client is retrying and a command with this number has already run, the engine
+ * returns that earlier command's outcomes, which may be for different jobs.
  */
 async function send(
   replica: ChunkLog,

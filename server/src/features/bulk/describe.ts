@@ -17,7 +17,7 @@ export function describeFilter(filter: SearchFilter): string {
   try {
     text = JSON.stringify(toJson(SearchFilterSchema, shown, { useProtoFieldName: true }));
   } catch (cause) {
-    // A binary request can have a timestamp that is out of range.
+    // Converting to JSON fails if a binary protobuf request contained a timestamp that is out of range.
     throw rejected("INVALID_VALUE", `Invalid filter: ${(cause as Error).message}.`, { field: "filter" });
   }
   return text.length > filterCharsMax ? `${text.slice(0, filterCharsMax)}...` : text;

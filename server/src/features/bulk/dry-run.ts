@@ -1,5 +1,5 @@
-// Counts the jobs that a bulk action would change or skip, without changing anything. Like a preview, it looks only at
-// each job's state and, for a held job, at why it is held.
+// Counts the jobs that a bulk action would change or skip, without changing anything. The count considers only each
+// job's state and, if the job is on hold, the reason for the hold.
 
 import { JobState, type Reads } from "@corvo/engine";
 import { bulkBlockJobs, bulkFits, formatJobId, parseJobId } from "@corvo/protocol";
@@ -9,8 +9,8 @@ import { principalOf } from "../../auth/principal.js";
 import type { Chosen } from "./by-ids.js";
 
 /**
- * For these actions, a held job's state is not enough to tell whether the action applies. It also depends on why the
- * job is held.
+ * Whether one of these bulk actions applies to a job that is on hold depends on the reason for the hold, and not only
+ * on the job's state.
  */
 export const actionsOnHolds: readonly string[] = ["cancel", "hold", "approve", "reject"];
 

@@ -22,8 +22,8 @@ interface Preview {
   selection: Previewed;
   untilMs: number;
   /**
-   * The key from `whoSeesThis` for the caller who created the preview. Only callers with the same access may use the
-   * preview.
+   * Describes the access rights of the caller who created the preview, as returned by `whoSeesThis`. Only callers with
+   * the same rights may use the preview.
    */
   owner: string;
 }
@@ -35,8 +35,8 @@ export class Previews {
   private readonly held = new Map<string, Preview>();
 
   /**
-   * Stores a preview and returns its token. If there are too many previews or too many jobs in them, the oldest preview
-   * of the owner who uses the most is dropped. One owner therefore cannot push out the previews of the others.
+   * Stores a preview and returns its token. If the stored previews then exceed their limits, the owner who uses the
+   * most space loses their oldest preview. One owner therefore cannot push out the previews of other owners.
    */
   keep(selection: Previewed, owner: string, nowMs: number): string {
     for (const [token, one] of this.held) if (one.untilMs <= nowMs) this.held.delete(token);

@@ -1,6 +1,6 @@
 // Runs bulk actions as background tasks. The engine stores each task's list of jobs in blocks, and the leader processes
-// one block after another by writing commands to the Raft log. A task with `spreadMs` is slowed down, so that its jobs
-// are processed evenly over that period.
+// one block after another by writing commands to the Raft log. If a task sets `spreadMs`, its jobs are processed at an
+// even rate over that many milliseconds.
 
 import { BulkState, type BulkTaskRecord } from "@corvo/engine";
 import {
@@ -35,7 +35,7 @@ interface Ahead {
  */
 export class BulkRunner {
   private readonly running = new Set<number>();
-  /** How many of the running tasks wait for a timer. */
+  /** The number of running bulk tasks that are currently sleeping in `pause`. */
   private pausing = 0;
   private readonly waits = new ConditionWaits();
   private stopped = false;
@@ -47,7 +47,10 @@ export class BulkRunner {
     private readonly log: Log,
   ) {}
 
-  /** Starts the tasks that are not running yet. Call it whenever there may be new ones. */
+  /**
+   * Starts processing each unfinished bulk task that this runner is not working on yet. Call this whenever a new task
+   * may have been created.
+   */
   wake(): void {
     if (this.stopped) return;
     for (const task of this.replica.engine.bulkTasks()) {
@@ -64,7 +67,7 @@ export class BulkRunner {
     this.stopped = true;
   }
 
-  /** Whether every task has ended or waits for a later time. */
+  /** Whether every bulk task has either ended or is sleeping until its next step. */
   get isIdle(): boolean {
     return this.running.size === this.pausing;
   }
@@ -156,7 +159,10 @@ export class BulkRunner {
   }
 }
 
-/** Returns how many more of a task's jobs may be processed now. */
+/**
+ * Returns how many more of a bulk task's jobs may be processed now without getting ahead of the even rate that
+ * `spreadMs` asks for.
+ */
 function jobsDueNow({ spreadMs, createdMs, total, processed }: BulkTaskRecord, nowMs: number): number {
   if (spreadMs === 0) return total;
   const share = Math.min(1, (nowMs - createdMs + spreadStepMs) / spreadMs);

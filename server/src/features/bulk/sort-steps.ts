@@ -1,7 +1,7 @@
 // Sorts a long list without blocking the event loop. The sort is a generator, and other work can run whenever it
 // yields.
 
-/** The sort yields after this many items. */
+/** The number of items that the sort processes before it yields to let other work run. */
 const stepItems = 5_000;
 
 /**

@@ -1,5 +1,5 @@
-// Advances the virtual clock of `corvo dev --virtual-clock`. The clock stops at every timer on its way, so jobs run in
-// the same order as they would in real time.
+// Advances the virtual clock of `corvo dev --virtual-clock`. The clock moves from one timer to the next instead of
+// jumping to the target time, so jobs run in the same order as they would in real time.
 
 import { jobStateNames } from "@corvo/engine";
 import { parseJobId, sleep, Verb } from "@corvo/protocol";
@@ -15,8 +15,8 @@ type Clocked = Pick<AdvanceClockDeps, "replica" | "clock" | "nowMs">;
 
 const settleMsMax = 5000;
 /**
- * How long to wait for a worker's next fetch. A worker that has just started or finished a job may not have sent it
- * yet.
+ * How many milliseconds to wait for another fetch before the workers count as idle. A worker that has just started up
+ * or finished a job may not have sent its next fetch yet.
  */
 const pollMs = 100;
 const namedMax = 10;
@@ -46,7 +46,9 @@ export async function advanceClock(
   for (const replica of replicas) replica.purge(everythingExpired(deps, replica));
 }
 
-/** Waits until every command has been applied and each schedule knows its next run. */
+/**
+ * Waits until the shard has applied all pending commands, and the next run time of every schedule has been computed.
+ */
 async function whenApplied({ replica, clock }: Clocked): Promise<void> {
   while (replica.serving && (replica.pending > 0 || replica.engine.asksForSlots)) await sleep(clock, 1);
 }

@@ -7,7 +7,10 @@ import { LogClock } from "@corvo/replica";
 interface Alarm {
   atMs: number;
   run(): void;
-  /** Cancels the real timer that `catchUp` has created for this alarm. It is undefined until then. */
+  /**
+   * Cancels the real timer that replaces this alarm when the clock jumps to the real time. It is undefined until
+   * `catchUp` is called.
+   */
   cancel?(): void;
 }
 
@@ -29,7 +32,10 @@ export class RewoundClock extends LogClock {
     return this.pastMs !== undefined;
   }
 
-  /** Moves log time forward and runs the timers that are due. It never moves backward, or beyond the real time. */
+  /**
+   * Moves the clock forward to the Unix time `ms`, and runs the timers that are due. The clock never moves backward or
+   * beyond the real time.
+   */
   moveTo(ms: number): void {
     if (this.pastMs === undefined) return;
     const nowMs = Math.max(this.pastMs, Math.min(Math.ceil(ms), super.nowMs()));
@@ -37,7 +43,7 @@ export class RewoundClock extends LogClock {
     for (const alarm of [...this.alarms]) if (alarm.atMs <= nowMs && this.alarms.delete(alarm)) alarm.run();
   }
 
-  /** Jumps to the real time and follows it from now on. */
+  /** Sets the clock to the real time. From then on, it runs like a normal clock. */
   catchUp(): void {
     this.pastMs = undefined;
     for (const alarm of this.alarms) alarm.cancel = super.at(alarm.atMs, alarm.run);

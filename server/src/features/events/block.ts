@@ -1,4 +1,4 @@
-// Encodes a run of consecutive events once, and gives each subscriber the part that matches its filter.
+// Encodes a range of consecutive events once, and gives each subscriber the events that match the subscriber's filter.
 
 import type { EventLog } from "@corvo/engine";
 import { chunkHeadBytes, chunkTailBytes, EventEncoder, type EventForm } from "./encode.js";
@@ -19,9 +19,9 @@ interface Encoded {
 const encoder = new EventEncoder();
 
 /**
- * A range of consecutive events that is encoded once and shared by all subscribers. The result of each filter is cached
- * too. Filters by queue or job use an index instead of checking each event, so a thousand such filters cost little more
- * than one.
+ * A range of consecutive events that is encoded once and shared by all subscribers. The events that match each filter
+ * are cached too. Filters by queue or job use an index instead of checking each event, so a thousand such filters cost
+ * little more than a single filter.
  */
 export class EventBlock {
   readonly count: number;
@@ -153,7 +153,7 @@ function grouped<K>(count: number, key: (i: number) => K): Map<K, number[]> {
   return groups;
 }
 
-/** Returns the positions in the groups with these keys, in ascending order. */
+/** Looks up each key in `groups`, and merges the event positions that it finds into one list in ascending order. */
 function merged<K>(groups: ReadonlyMap<K, number[]>, keys: ReadonlySet<K>): number[] {
   const found: number[] = [];
   let count = 0;
@@ -166,7 +166,10 @@ function merged<K>(groups: ReadonlyMap<K, number[]>, keys: ReadonlySet<K>): numb
   return count > 1 ? found.sort((a, b) => a - b) : found;
 }
 
-/** Removes the HTTP/1.1 chunk framing from events in the form `sse`, because HTTP/2 has no chunks. */
+/**
+ * Removes the HTTP/1.1 chunk framing from encoded server-sent events, so that they can be sent over HTTP/2, which has
+ * no chunks.
+ */
 export function withoutChunks(bytes: Buffer): Buffer {
   const parts: Buffer[] = [];
   for (let at = 0; at < bytes.length; ) {

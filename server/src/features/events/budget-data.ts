@@ -6,8 +6,8 @@ import { decodeUtf8 } from "@corvo/protocol";
 const budgetExceeded = eventTypes.indexOf("budget_exceeded");
 
 /**
- * Reports whether an event says that a server-wide daily budget is exhausted. Its data has the limit and the total
- * cost, which a single namespace must not see.
+ * Reports whether an event says that a server-wide daily budget is exhausted. The data of such an event reveals the
+ * spending of all namespaces, so it must be hidden from subscribers who may see only one namespace.
  */
 export function revealsOthers(type: number | string, data: Uint8Array): boolean {
   if (data.length === 0 || (type !== budgetExceeded && type !== eventTypes[budgetExceeded])) return false;

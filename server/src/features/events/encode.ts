@@ -81,7 +81,10 @@ function textsOf(text: string): Texts {
   return { json: jsonInside(text), plain: encoder.encode(text) };
 }
 
-/** Returns an event's data, or undefined if it has none or a restricted subscriber must not see it. */
+/**
+ * Returns an event's data. Returns undefined if the event has no data, or if the data reveals server-wide spending and
+ * the subscriber's access is restricted.
+ */
 function dataOf(type: number, extra: EventExtra | undefined, isRestricted: boolean): Uint8Array | undefined {
   if (extra === undefined || extra.data.length === 0 || (isRestricted && revealsOthers(type, extra.data)))
     return undefined;
@@ -93,7 +96,10 @@ export class EventEncoder {
   buf = Buffer.allocUnsafe(64 * 1024);
   pos = 0;
   private msCached = -1;
-  /** `digits` and `varint` cache the two encodings of `at_ns` for the time `msCached`. */
+  /**
+   * `digits` and `varint` cache the timestamp `msCached` in nanoseconds, encoded as decimal digits for JSON and as a
+   * varint for protobuf.
+   */
   private digits: Uint8Array = new Uint8Array(0);
   private varint: Uint8Array = new Uint8Array(0);
 
@@ -165,8 +171,8 @@ export class EventEncoder {
   }
 
   /**
-   * Completes the HTTP chunk that begins at `start`. Its length has six hexadecimal digits, which is enough for any
-   * event.
+   * Writes the HTTP chunk framing around the event that begins at the offset `start`. The chunk's length is always
+   * written as six hexadecimal digits, which is enough for any event.
    */
   private frame(start: number): void {
     const bytes = this.pos - start - chunkHeadBytes;
@@ -216,7 +222,7 @@ export class EventEncoder {
     this.envelope(start);
   }
 
-  /** Adds an encoded SubscribeEvent. */
+  /** Appends an encoded `SubscribeEvent` message to the buffer, with the length prefix that Connect and gRPC use. */
   addRpcMessage(message: Uint8Array): void {
     this.ensure(message.length + envelopeBytes);
     const start = this.pos;
@@ -298,7 +304,7 @@ export class EventEncoder {
     this.buf[this.pos++] = rest;
   }
 
-  /** Writes decimal digits. */
+  /** Appends a non-negative integer to the buffer as decimal digits. */
   private number(value: number): void {
     let digits = 1;
     for (let limit = 10; value >= limit; limit *= 10) digits++;

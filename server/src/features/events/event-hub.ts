@@ -13,7 +13,8 @@ import { IdleSubscribers } from "./idle-subscribers.js";
 export interface EventSink {
   readonly form: EventForm;
   /**
-   * Returns false while the subscriber has unread data. The sink must call `Subscription.resume` when it has caught up.
+   * Returns false while the connection still has buffered data to send. The sink must call `Subscription.resume` when
+   * it is ready again.
    */
   ready(): boolean;
   /** Returns the number of written bytes that the operating system has not accepted yet. */
@@ -41,7 +42,9 @@ export interface HubCounters {
   subscribers: number;
   /** The number of bytes that were sent to subscribers. */
   sentBytes: number;
-  /** How often subscribers lost events, and how many events they lost. */
+  /**
+   * `gaps` counts how often a subscriber fell so far behind that it lost events, and `missed` counts the lost events.
+   */
   gaps: number;
   missed: number;
   /** The number of subscribers that were disconnected because they did not read. */
@@ -52,8 +55,8 @@ export interface HubCounters {
 
 interface Reader extends Subscription {
   /**
-   * The sequence number of the last event that was sent or filtered out. It does not advance while the subscriber is
-   * idle.
+   * The sequence number of the last event that was sent to this subscriber or filtered out. It is not updated while
+   * `quiet` is true.
    */
   position: number;
   /** Whether the subscriber has caught up and was moved from `EventHub.readers` to `IdleSubscribers`. */
@@ -65,7 +68,7 @@ interface Reader extends Subscription {
   fellBehind: boolean;
 }
 
-/** The hub lets other work run after it has served subscribers for this long. */
+/** The hub yields to other work after it has spent this many milliseconds on sending events to subscribers. */
 const sliceMs = 1;
 /**
  * After serving subscribers, the hub pauses for this multiple of the time that it spent. It therefore uses at most an
@@ -73,8 +76,8 @@ const sliceMs = 1;
  */
 const pauseFactor = 7;
 /**
- * Replaces `pauseFactor` while the event loop's utilization is above `busyShare`. The hub then uses at most a sixteenth
- * of the event loop's time.
+ * While the event loop's utilization is above `busyShare`, the hub pauses for this multiple of the time that it spent
+ * on subscribers. It then uses at most a sixteenth of the event loop's time.
  */
 const busyPauseFactor = 15;
 const busyShare = 0.7;
@@ -87,7 +90,7 @@ const msPerByteMax = 5e-6;
 const keepaliveMs = 15_000;
 /** A subscriber that does not read its events for this long is disconnected. */
 const stuckMsMax = 60_000;
-/** The maximum size of the encoded blocks that are kept for slower subscribers. */
+/** The size limit, in bytes, for the cache of encoded events from which slower subscribers catch up. */
 const blocksBytesMax = 16 * 1024 * 1024;
 
 /**
@@ -99,22 +102,25 @@ const blocksBytesMax = 16 * 1024 * 1024;
 export class EventHub {
   readonly counters: HubCounters = { subscribers: 0, sentBytes: 0, gaps: 0, missed: 0, dropped: 0, busyMs: 0 };
   private readonly all = new Set<Reader>();
-  /** The subscribers that may have new events. Every other subscriber is idle. */
+  /** The subscribers that may have new events to receive. All other subscribers are kept in `quiet`. */
   private readers: Reader[] = [];
   private readonly quiet: IdleSubscribers<Reader>;
   private next = 0;
   /**
-   * The estimated time that the event loop will still spend on recent writes, whose data is buffered because the
-   * operating system has not accepted it yet.
+   * The estimated milliseconds that the event loop will still need to send data that is waiting in socket buffers. This
+   * time is added to the hub's cost when the hub's next pause is calculated.
    */
   private owedMs = 0;
   private msPerByte = msPerByteFirst;
   private loop = hooks.eventLoopUtilization();
-  /** The full blocks by their number, in the order in which they were encoded. */
+  /**
+   * Caches full blocks of encoded events, in the order in which they were encoded. The key is an event's sequence
+   * number divided by `blockEvents`.
+   */
   private readonly fullBlocks = new Map<number, EventBlock>();
   private bytesKept = 0;
   private mergeSeq = 0;
-  /** The newest events, which do not fill a block yet. */
+  /** The encoded block with the newest events, which are still too few to make up a full block. */
   private head: EventBlock | undefined;
   private planned = false;
   private readonly waits = new ConditionWaits();
@@ -151,7 +157,7 @@ export class EventHub {
     return this.waits.until(() => this.isIdle);
   }
 
-  /** Calls `run` after each applied entry, until the returned function is called. */
+  /** Calls `run` after each Raft log entry is applied, until the returned function is called. */
   onEntry(run: () => void): () => void {
     this.entryListeners.add(run);
     return () => void this.entryListeners.delete(run);
@@ -162,8 +168,8 @@ export class EventHub {
    */
   subscribe(filter: EventFilter, after: number | undefined, sink: EventSink): Subscription {
     const nowMs = this.clock.monotonicMs();
-    // A position beyond the last event must come from a different data directory. It is capped, because the subscriber
-    // would otherwise wait forever.
+    // Cap the requested position at the last event. A higher position must come from a server with a different data
+    // directory, and the subscriber would wait forever for it.
     const given = after === undefined ? this.events.lastSeq : Math.min(after, this.events.lastSeq);
     const position = this.events.resumeAfter?.(given) ?? given;
     const { quiet } = this;
@@ -296,8 +302,8 @@ export class EventHub {
     }
     reader.stuckSinceMs = 0;
     if (reader.position + 1 < events.firstSeq) {
-      // The subscriber's next events have been dropped. Subscribers that fall behind repeatedly continue at a common
-      // position, so that they share encoded blocks.
+      // The engine has already discarded the subscriber's next events, so the subscriber must skip ahead. Subscribers
+      // that fall behind repeatedly all skip to the same position, so that they can share the same encoded events.
       const to = reader.fellBehind ? Math.max(this.mergePoint() - 1, events.firstSeq - 1) : events.firstSeq - 1;
       reader.fellBehind = true;
       // Report the gap, and send the following events in this same call. Otherwise those events could be discarded too
@@ -319,9 +325,9 @@ export class EventHub {
   }
 
   /**
-   * Returns the sequence number at which all subscribers that keep falling behind resume, so that they can share
-   * encoded blocks. It is chosen three quarters of the way through the stored events, and stays fixed until that event
-   * is about to be discarded.
+   * Returns the sequence number to which subscribers skip when they keep falling behind. They all get the same number,
+   * so that they can share the same encoded events. The number is chosen three quarters of the way from the oldest
+   * stored event to the newest, and stays fixed until that event is about to be discarded.
    */
   private mergePoint(): number {
     const { firstSeq, lastSeq } = this.events;

@@ -6,7 +6,7 @@ import { quotedAscii, rejected } from "@corvo/transport";
 import { fullName, mayKnowQueue, ownName } from "../../auth/names.js";
 import type { Principal } from "../../auth/principal.js";
 
-/** Selects events. Empty lists match everything. */
+/** The queues, jobs and event types for which a subscriber wants events. An empty list matches everything. */
 export interface EventQuery {
   readonly queues: readonly string[];
   readonly jobIds: readonly string[];
@@ -49,7 +49,10 @@ export function filterWarning({ types, queues }: EventQuery): string | undefined
   return queues.some((name) => name.includes("*")) ? 'a * in "queues" is not a wildcard: list each queue' : undefined;
 }
 
-/** Says which queues a restricted caller may see, and under which names. Views with the same `key` are equivalent. */
+/**
+ * Describes which queues' events a caller with restricted access may see, and how the queue names are shown to that
+ * caller. Views with the same `key` are equivalent.
+ */
 export interface EventView {
   readonly key: string;
   sees(queue: string): boolean;
@@ -58,7 +61,7 @@ export interface EventView {
   readonly checkName?: (queue: string) => void;
 }
 
-/** A filter that is prepared for checking thousands of events. */
+/** An `EventQuery` converted to sets and lookup tables, so that thousands of events can be matched quickly. */
 export class EventFilter {
   /** Filters with the same key match the same events. */
   readonly key: string;
@@ -104,7 +107,10 @@ export class EventFilter {
   }
 }
 
-/** Returns a caller's view of the events, or undefined if the caller may see all of them unchanged. */
+/**
+ * Returns the `EventView` that restricts which events a caller sees, or undefined if the caller may see all events
+ * unchanged.
+ */
 export function eventViewOf(principal: Principal | undefined): EventView | undefined {
   if (principal === undefined || principal.seesAll) return undefined;
   const { prefix, identity } = principal;

@@ -1,4 +1,5 @@
-// Keeps subscribers of quiet queues out of the event hub's loop, so that thousands of them cost almost nothing.
+// Sets aside subscribers whose queues have no new events. The event hub does not have to check them one by one, so
+// thousands of them cost almost nothing.
 
 import type { EventLog, EventQueue } from "@corvo/engine";
 import type { EventFilter } from "./filter.js";
@@ -47,13 +48,15 @@ export class IdleSubscribers<R extends QuietReader> {
   }
 
   /**
-   * Checks the new events, at about 40 ns each. Every subscriber of an event's queue is removed and passed to `wake`.
+   * Checks the new events, which takes about 40 ns per event. If an event belongs to a subscriber's queue, that
+   * subscriber is removed from this set and passed to `wake`.
    */
   inspect(wake: (reader: R, seen: number) => void): void {
     const { events } = this;
     if (this.all.size === 0) return;
     if (this.inspectedSeq + 1 < events.firstSeq) {
-      // Some events were dropped before they were checked.
+      // The engine discarded some events before they were checked here. They could belong to any queue, so wake all
+      // subscribers.
       for (const reader of [...this.all]) this.wakeOne(reader, wake);
       return;
     }

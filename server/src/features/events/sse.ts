@@ -50,13 +50,15 @@ export function serveEvents(
     ...(http1 ? ["Connection", "keep-alive"] : []),
   ]);
   outgoing.flushHeaders();
-  // HTTP/1.0 has no chunks, and no client uses it for events.
+  // `framed` is false for HTTP/2 and HTTP/1.0, which have no chunked encoding. The events are then sent without their
+  // chunk framing.
   const framed = http1 && outgoing.chunkedEncoding;
   if (framed) outgoing.chunkedEncoding = false;
   const taken = (): void => subscription.resume();
   const sink: EventSink = {
     form: "sse",
-    // Only one write is pending at a time, because buffered data costs the event loop time that the hub cannot measure.
+    // Accept more events only after the previous write has left the buffer. Sending buffered data takes event loop time
+    // that `EventHub` cannot measure, and so cannot limit.
     ready: () => !(outgoing.writableLength > 0),
     unsent: () => outgoing.writableLength || 0,
     write: (bytes) => void outgoing.write(framed ? bytes : withoutChunks(bytes), taken),

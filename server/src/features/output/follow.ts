@@ -21,12 +21,15 @@ export interface OutputQuery {
   follow: boolean;
 }
 
-/** Returns the error for a node that cannot tell whether it has all of a job's output. */
+/**
+ * Returns the error to send when this node cannot reach the leader, and so cannot tell whether its copy of a job's
+ * output is complete.
+ */
 export function noLeader(): RpcError {
   return rejected("UNAVAILABLE", "This node cannot reach the leader. Try again.", { retryAfterMs: 1000 });
 }
 
-/** One client's position in the output of one job. */
+/** Reads one job's output for one client, and remembers the last entry that the client has received. */
 export class OutputReader {
   private after: number;
   private readonly id;
@@ -93,7 +96,10 @@ export class OutputReader {
     this.wake();
   }
 
-  /** Finds the output in memory or in the archive. It tries again if the job changes while the archive is being read. */
+  /**
+   * Finds the job's output in memory or, if the job has finished, in the archive. If the job changes while the archive
+   * is being read, the lookup is repeated.
+   */
   private async lookUp(): Promise<JobOutput | undefined> {
     const { engine, id } = this;
     for (let attempt = 0; attempt < 5; attempt++) {
@@ -119,7 +125,10 @@ export class OutputReader {
     }
   }
 
-  /** Returns the new entries that the caller may see, with a `gap` in the place of any that are missing. */
+  /**
+   * Returns the entries that the caller has not received yet and may see, and advances the reader's position. Where
+   * entries are missing, it inserts a `gap` entry.
+   */
   private advance(entries: OutputEntry[]): OutputEntry[] {
     const token = this.caller.principal?.token;
     const batch: OutputEntry[] = [];

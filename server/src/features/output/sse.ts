@@ -1,7 +1,7 @@
 // Serves a job's output as server-sent events. The node that receives the request serves it from its own replica
-// instead of forwarding it, so an open stream survives a change of leader. The node first catches up with the leader.
-// Otherwise it might not know a newly created job or API key yet and return an error, after which a browser never
-// reconnects.
+// instead of forwarding it, so an open stream survives a change of leader. The node first catches up with the leader,
+// because it might not know a newly created job or API key yet. It would then return an error, and a browser never
+// reconnects after an error.
 
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
@@ -42,7 +42,9 @@ export class OutputStreams {
     this.rounds = shards.map(({ clock, cluster }) => new ReadRounds(clock, () => cluster!.confirm(catchUpMsMax)));
   }
 
-  /** Authenticates and serves `GET /api/v1/jobs/{id}/output`. It rejects only after an internal error. */
+  /**
+   * Authenticates and serves `GET /api/v1/jobs/{id}/output`. The returned promise rejects only on an internal error.
+   */
   async serve(req: NodeRequest, response: NodeResponse): Promise<void> {
     const res = response as ServerResponse;
     const closed = new AbortController();
@@ -51,7 +53,8 @@ export class OutputStreams {
       if (!closed.signal.aborted) breakOff(req, response);
       closed.abort();
     };
-    res.on("error", () => {}); // `close` follows.
+    // Errors can be ignored, because a `close` event always follows them.
+    res.on("error", () => {});
     this.open.add(interrupt);
     try {
       await this.stream(req, res, closed.signal, interrupt);
@@ -130,7 +133,8 @@ function queryOf(req: NodeRequest): OutputQuery {
   const { searchParams } = new URL(req.url!, "http://localhost");
   const follow = searchParams.get("follow") ?? "true";
   if (follow !== "true" && follow !== "false") throw invalid("follow", follow, "true or false");
-  // A reconnecting browser sends its position in the header, while its URL still has the initial one.
+  // A reconnecting browser sends its latest position in the `Last-Event-ID` header, while its URL still has the
+  // position that it started from. The header therefore takes precedence.
   const lastEventId = headerOf(req)("last-event-id");
   const after = lastEventId || (searchParams.get("after") ?? "0");
   if (!/^\d{1,15}$/.test(after))

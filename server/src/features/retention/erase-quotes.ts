@@ -24,9 +24,9 @@ export async function eraseQuotes(own: ShardDeps, all: readonly ShardDeps[]): Pr
   const jobSeqs: bigint[] = [];
   for (const [seq, createdMs] of replica.engine.quotedJobs())
     if (replica.serving && (await isGone([own], formatJobId(createdMs, seq)))) jobSeqs.push(BigInt(seq));
-  // Read the notes from the audit log, which is in shard 0, before submitting the command below. Once that command
-  // returns, this shard has applied everything that happened before the notes were written. A job that it then cannot
-  // find has really been deleted.
+  // Read the audit records that quote job data (they are stored in shard 0) before submitting the command below. When
+  // that command returns, this shard has applied every change that preceded those records. If the shard then cannot
+  // find a job, the job was really deleted, and is not just too new.
   const { engine } = all[0].replica;
   const notes = engine.auditedJobNotes();
   await submit(replica, { jobSeqs, firstEventSeq });
@@ -40,9 +40,11 @@ export async function eraseQuotes(own: ShardDeps, all: readonly ShardDeps[]): Pr
   if (auditSerials.length > 0) await submit(all[0].shard.relay, { auditSerials });
 }
 
-/** Reports whether a job is in none of these shards. A job whose record cannot be read counts as existing. */
+/**
+ * Reports whether a job is missing from all of the given shards. A job whose record cannot be read counts as existing.
+ */
 export async function isGone(shards: readonly RpcDeps[], jobId: string): Promise<boolean> {
-  await setImmediate(); // Requests take turns with the lookups.
+  await setImmediate(); // Let other requests run first.
   for (const deps of shards)
     if (await findJobOf(deps, () => callerFrom(undefined), jobId).catch(() => true)) return false;
   return true;

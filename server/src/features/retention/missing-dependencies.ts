@@ -24,7 +24,7 @@ export function watchMissingDependencies(deps: RpcDeps): { close(): void } {
     for (const { serial, jobId } of found) {
       if (!replica.serving || !(await isGone([deps], jobId))) continue;
       const command = create(FailDependentsCommandSchema, { serial: BigInt(serial) });
-      // If the command is rejected, the dependency is listed again in the next round.
+      // A rejection of this command is ignored, because a later check finds the same missing dependency again.
       await replica.call(internalCommand(Verb.FAIL_DEPENDENTS, toBinary(FailDependentsCommandSchema, command)));
     }
   };

@@ -44,7 +44,8 @@ export async function purgeJobs(deps: PurgeDeps, call: Call, { olderThan, valida
     call.addHeader("corvo-validate-only", "true");
     return purged;
   }
-  // The command may have to wait for a shard leader, so check that the caller still has access before it continues.
+  // The purge may have to wait until a shard has a leader. After that wait, `mayContinue` checks that the caller still
+  // has access.
   const mayContinue = (): boolean => deps.guard.isUnchanged(call);
   noteChange(call);
   const outcomes = await Promise.all(

@@ -1,7 +1,7 @@
 // Frees disk space when it runs low, by deleting data that the server does not need. It deletes the search index first,
 // and then the older snapshot and the log entries that the newest snapshot covers. It never deletes a job before its
 // retention expires; only an operator can do that, with `corvo job purge`. Shards share the disk, so they free space
-// one at a time. If they all wrote snapshots at once, none might ever fit.
+// one at a time. If they all wrote snapshots at once, there might never be room for any snapshot to finish.
 
 import { repeat } from "@corvo/protocol";
 import { indexDeletedMessage, spareBytes } from "../../shards/search-index.js";
@@ -42,7 +42,9 @@ interface Part {
   rebuildAfterMs: number;
 }
 
-/** Checks the free disk space, and frees some for one shard after another when it is short. */
+/**
+ * Checks the free disk space. When space is low, it deletes search indexes and compacts Raft logs, one shard at a time.
+ */
 class Reclaimer {
   private running: Promise<void> | undefined;
 
@@ -76,7 +78,8 @@ class Reclaimer {
   }
 
   private async shortenLog({ deps: { shard, options } }: Part): Promise<void> {
-    // The log is deleted by whole segments, so a snapshot gains nothing while the log has only one.
+    // The Raft log is deleted in whole segment files, so taking a snapshot frees no space while the log fits in one
+    // segment.
     if (!shard.isDiskFull && shard.stores.log.bytes <= options.logSegmentBytes) return;
     const shards = this.parts.map(({ deps }) => deps.shard);
     try {

@@ -12,7 +12,10 @@ export interface RetentionDeps {
   nowMs(): number;
 }
 
-/** Returns the retention of the queues that have no settings of their own, and the size limit for all queues. */
+/**
+ * Returns the default retention periods, which apply to queues without their own settings, and the size limit for the
+ * finished jobs of all queues together.
+ */
 export function defaultRetention(deps: Omit<RetentionDeps, "nowMs">) {
   const settings = deletionSettings(deps);
   return {
@@ -28,7 +31,8 @@ export function defaultRetention(deps: Omit<RetentionDeps, "nowMs">) {
 function expiredJobs({ options, shards }: RetentionDeps, replica: Replica): Purge {
   const retention = defaultRetention({ options, shards });
   const { maxBytes } = retention;
-  // A shard may use the part of the size limit that the other shards do not use, and always at least an equal share.
+  // The size limit is shared by all shards. This shard may use whatever the other shards leave free, and always at
+  // least the limit divided by the number of shards.
   let free = maxBytes;
   for (const other of shards) if (other.replica !== replica) free -= other.replica.engine.archiveUsage.finishedBytes;
   const shardMaxBytes = Math.max(free, Math.ceil(maxBytes / shards.length));
@@ -41,7 +45,7 @@ export function everythingExpired(deps: RetentionDeps, replica: Replica): Purge 
   return { ...expiredJobs(deps, replica), forgetBeforeMs };
 }
 
-/** Runs the retention of one shard while this node leads it. */
+/** Deletes one shard's expired finished jobs while this node is the shard's leader. */
 export class Retention {
   /**
    * The monotonic time at which expired batches and chains are next deleted. Finding them requires reading all batches

@@ -24,7 +24,10 @@ import { tenantOf } from "../../rpc/open-limits.js";
 export interface SearchDeps extends RpcDeps {
   /** The search index of the shard. It is undefined if search is turned off. */
   readonly view: View | undefined;
-  /** Returns the names that identify a caller in the limits that are shared fairly between clients. */
+  /**
+   * Returns the names under which a caller's usage is counted when a server-wide limit is shared fairly between
+   * clients.
+   */
   readonly clientNames: ClientNames;
 }
 
@@ -121,7 +124,8 @@ export function checkQueueIsNoPattern(deps: SearchDeps, call: Call, { queue }: J
 export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFilter {
   const who = principalOf(call);
   const tags = Object.entries(f.tags);
-  // The lists are limited because SQLite rejects an expression that is more than 1,000 levels deep.
+  // Limit the number of tags and states, because each adds a level to the SQL expression, and SQLite rejects an
+  // expression that is more than 1,000 levels deep.
   for (const [field, list] of Object.entries({ tags, state: f.state }))
     if (list.length > conditionsMax)
       throw rejected("TOO_LARGE", `too many ${field}: ${list.length} (max ${conditionsMax})`, { field });

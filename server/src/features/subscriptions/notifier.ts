@@ -34,16 +34,22 @@ const subscribeAccess = accessOf(SubscriptionService.method.createSubscription, 
 export class ReadyNotifier {
   /** The subscribers of each queue, by the queue's full name. */
   private readonly ofQueue = new Map<string, Subscriber[]>();
-  /** The subscribers of all queues in a namespace, by the namespace's prefix. */
+  /** The subscribers that watch every queue in a namespace, keyed by the namespace's prefix. */
   private readonly ofTenant = new Map<string, Subscriber[]>();
   private readonly byId = new Map<string, Subscriber>();
   private version = -1;
   private readAgainMs = 0;
   private readonly turns = new Map<string, number>();
   private readonly notifiedMs = new Map<string, number>();
-  /** The queues whose notifications wait until the subscriber's minimum interval has passed, by subscription ID. */
+  /**
+   * The notifications that are postponed because their subscriber was notified too recently. Maps a subscription ID to
+   * the queues to notify it about, and to the function that cancels its timer.
+   */
   private readonly late = new Map<string, { queues: Set<string>; cancelTimer: () => void }>();
-  /** Limits the concurrent notifications, and is shared among namespaces. Notifications above the limit are dropped. */
+  /**
+   * Limits how many notifications are in flight, and shares that limit fairly among namespaces. Notifications above the
+   * limit are dropped.
+   */
   private readonly inFlight: SharedLimit;
   /** The queues that have new jobs and whose subscribers have not been notified yet. */
   private readonly queuesWithNewJobs = new Set<string>();
@@ -65,7 +71,10 @@ export class ReadyNotifier {
     this.inFlight = new SharedLimit(deps.options.socketsPerUseMax);
   }
 
-  /** Call this after entries have been applied, with the queues that were empty and now have a job. */
+  /**
+   * Notifies the subscribers of the given queues. Call this after Raft log entries have been applied, with the queues
+   * that were empty and now have a job.
+   */
   refilled(queues: readonly string[]): void {
     if (queues.length === 0 || !this.deps.replica.serving) return;
     for (const queue of queues) this.queuesWithNewJobs.add(queue);
@@ -80,8 +89,8 @@ export class ReadyNotifier {
     this.notifying = true;
     const turn = new Turn();
     while (this.queuesWithNewJobs.size + this.due.size > 0 && !this.stopped) {
-      // The queues are taken before the subscriptions are reloaded, so everyone who subscribed before these jobs
-      // arrived is included.
+      // Copy the list of queues first, and reload the subscriptions afterwards. The reload then includes everyone who
+      // subscribed before these queues got their jobs.
       const queues = [...this.queuesWithNewJobs];
       const due = [...this.due];
       this.queuesWithNewJobs.clear();
@@ -199,8 +208,9 @@ export class ReadyNotifier {
   }
 
   /**
-   * Returns the first subscriber whose minimum interval has passed, searching from the index `start` and wrapping
-   * around. If there is none, returns the subscriber at `start`.
+   * Returns the first subscriber that may be notified now, because its minimum interval between notifications has
+   * passed. The search begins at the index `start` and wraps around. If there is no such subscriber, returns the
+   * subscriber at `start`.
    */
   private firstAvailable(candidates: readonly Subscriber[], start: number): Subscriber {
     for (let i = 0; i < candidates.length; i++) {
@@ -210,7 +220,7 @@ export class ReadyNotifier {
     return candidates[start % candidates.length];
   }
 
-  /** Returns the time until a subscriber may be notified again. */
+  /** Returns the milliseconds until a subscriber may be notified again. */
   private waitMs({ id, minIntervalSeconds }: Subscriber): number {
     return (this.notifiedMs.get(id) ?? Number.NEGATIVE_INFINITY) + minIntervalSeconds * 1000 - this.deps.nowMs();
   }

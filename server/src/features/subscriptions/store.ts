@@ -88,7 +88,8 @@ export async function renewSubscription(
   const text = JSON.stringify({ ...subscriptionIn(found), renewedBy: authorOf(who), keyHash: keyHashOf(who) });
   const expiresMs = expiryOf(deps.nowMs(), ttlSeconds, who);
   try {
-    // The write names the revision that it replaces, so that it cannot bring back a subscription that is being deleted.
+    // `replaces` makes the write fail if the subscription has changed since it was read. A renewal therefore cannot
+    // bring back a subscription that was just deleted.
     await putDocument(deps, call, { name, text, expiresMs, replaces: found.revision, validateOnly });
     return expiresMs;
   } catch (cause) {

@@ -1,5 +1,5 @@
-// Tells public network addresses from private ones. Users choose the URLs of webhooks, and must not be able to reach
-// internal services through the server (server-side request forgery).
+// Distinguishes public network addresses from private addresses. Users choose the URLs of webhooks, and must not be
+// able to reach internal services through the server (server-side request forgery).
 
 import { BlockList, isIP, isIPv4, isIPv6 } from "node:net";
 

@@ -10,9 +10,12 @@ import { type Lookup, tenantsLookup } from "./names.js";
 export interface PostOptions {
   /** Whether loopback and private addresses are allowed. */
   allowPrivate: boolean;
-  /** The time limit of an attempt, including the response. The caller enforces it through the signal of `post`. */
+  /**
+   * The time limit for one request and its response, in milliseconds. The caller enforces the limit by aborting the
+   * `timedOut` signal that it passes to `post`.
+   */
   timeoutMs: number;
-  /** Lets tests decide which addresses may be used. By default, only public ones may. */
+  /** Lets tests decide which IP addresses may receive requests. By default, only public addresses are allowed. */
   allowed?: (address: string) => boolean;
   /** Lets tests replace the DNS lookup. */
   lookup?: Lookup;
@@ -68,7 +71,10 @@ export class WebhookClient {
     this.secure.destroy();
   }
 
-  /** Sends the request, and gives up when `timedOut` is aborted. It never rejects. */
+  /**
+   * Sends a POST request, and gives up when `timedOut` is aborted. The promise never rejects: failures are reported in
+   * the result.
+   */
   post(given: string, headers: Record<string, string>, body: Uint8Array, timedOut?: AbortSignal): Promise<PostResult> {
     return new Promise((resolve) => {
       let url: URL;
@@ -96,7 +102,8 @@ export class WebhookClient {
           headers: { ...headers, "Content-Length": String(body.length) },
         });
       } catch (cause) {
-        // Node throws for a user name like %ff, and for headers with control characters.
+        // Node.js throws if the URL has a malformed user name, such as `%ff`, or if a header contains control
+        // characters.
         return resolve({ status: 0, error: (cause as Error).message });
       }
       timedOut?.addEventListener("abort", () => {
@@ -144,7 +151,8 @@ export class WebhookClient {
           request.destroy();
         });
         response.on("end", () => done(result));
-        // The status is known; a later error does not matter.
+        // The status code has already arrived, so a broken connection while reading the body does not change the
+        // result.
         response.on("close", () => done(result));
         response.on("error", () => done(result));
       });

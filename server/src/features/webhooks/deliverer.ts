@@ -19,7 +19,7 @@ export interface Message {
   attemptsMax: number;
   /** Returns the delay before the next attempt, after `attempts` failures. */
   retryMs(attempts: number): number;
-  /** Is called when the delivery has succeeded or has been given up. */
+  /** Called when the delivery has succeeded, or when its last attempt has failed. */
   settled?(delivered: boolean): void;
 }
 
@@ -43,7 +43,7 @@ export interface DelivererOptions {
   /** The maximum number of concurrent deliveries. */
   inFlightMax: number;
   clock: Clock;
-  /** The time that is written into deliveries and their outcomes. */
+  /** Returns the current Unix time in milliseconds, for the timestamps in deliveries and their outcomes. */
   nowMs: () => number;
   /** Returns a random number that is at least 0 and less than 1. */
   random: () => number;
@@ -75,7 +75,9 @@ interface Receiver {
   key: string;
   /** The serial number of the webhook in the engine. */
   webhook: number;
-  /** The namespace that these deliveries count against in the limit on concurrent deliveries. */
+  /**
+   * The namespace that owns these deliveries. The limit on concurrent deliveries is shared fairly between namespaces.
+   */
   namespace: string;
   /** The pending events of each job, by the job's sequence number. Events without a job have the key 0. */
   lines: Map<number, Line>;
@@ -90,7 +92,7 @@ interface Receiver {
 interface Line {
   jobSeq: number;
   events: { serial: number; attempts: number }[];
-  /** This is true exactly while the first event is being delivered or waits for another attempt. */
+  /** Whether the first item in `events` is being delivered or is waiting for a retry. */
   busy: boolean;
   cancelRetry: (() => void) | undefined;
 }
@@ -119,7 +121,8 @@ export class WebhookDeliverer {
   private version = -1;
   private seenSerial = 0;
   /**
-   * Counts the running deliveries by namespace, so that one namespace's hanging endpoints leave room for the others.
+   * Limits the running deliveries of each namespace, so that endpoints that hang in one namespace cannot block
+   * deliveries in other namespaces.
    */
   private readonly inFlight: SharedLimit;
   private outcomes: WebhookOutcomeInit[] = [];
@@ -157,7 +160,7 @@ export class WebhookDeliverer {
     this.waits.check();
   }
 
-  /** Whether every delivery that is due was attempted, and its outcome was proposed. */
+  /** Whether every delivery that is due has been attempted, and its outcome has been submitted to the Raft log. */
   get isIdle(): boolean {
     return this.stopped || (!this.planned && this.running === 0 && this.outcomes.length === 0);
   }
@@ -218,7 +221,8 @@ export class WebhookDeliverer {
     for (const line of receiver.lines.values()) line.cancelRetry?.();
     receiver.lines.clear();
     receiver.ready = [];
-    // The key may belong to a newer receiver by now, if this node lost and regained leadership during a delivery.
+    // Delete the map entry only if it still refers to this receiver. If this node lost and regained leadership during a
+    // delivery, a new receiver may have the same key.
     if (this.receivers.get(receiver.key) === receiver) this.receivers.delete(receiver.key);
   }
 
@@ -258,7 +262,7 @@ export class WebhookDeliverer {
     this.due.set(receiver.namespace, receivers.add(receiver));
   }
 
-  /** Starts deliveries in round-robin order, first among the namespaces and then among the receivers of each. */
+  /** Starts up to `startsMax` deliveries. Namespaces take turns, and so do the receivers within each namespace. */
   private startSome(): void {
     let left = startsMax;
     for (const [namespace, receivers] of this.due) {
@@ -391,7 +395,10 @@ export class WebhookDeliverer {
   }
 }
 
-/** Returns a URL's host and port. Callbacks to the same host and port usually fail together. */
+/**
+ * Returns a URL's host and port. Callbacks are grouped by this value, because callbacks to the same host and port
+ * usually fail together.
+ */
 function hostOf(url: string): string {
   return URL.canParse(url) ? new URL(url).host : "";
 }

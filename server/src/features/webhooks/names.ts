@@ -1,5 +1,6 @@
-// Resolves the host names of webhooks. Node has only two threads for system lookups, which the server also needs to
-// find the other nodes. A user could block both for seconds with a name whose DNS server does not respond.
+// Resolves the host names of webhooks, avoiding the operating system's resolver where possible. Node.js runs that
+// resolver on only two threads, which the server also needs to find the other cluster nodes. A user could block both
+// threads for seconds with a host name whose DNS server does not respond.
 
 import { lookup as getaddrinfo, type LookupAddress, type LookupOptions } from "node:dns";
 import { Resolver } from "node:dns/promises";

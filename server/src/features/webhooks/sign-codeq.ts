@@ -1,4 +1,4 @@
-// Signs callbacks and notifications in the way that codeQ clients verify.
+// Signs callbacks and notifications with the signature scheme that codeQ clients expect.
 
 import { createHmac } from "node:crypto";
 

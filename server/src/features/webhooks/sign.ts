@@ -1,5 +1,5 @@
-// Builds the body and the headers of a webhook delivery. It is signed twice: in `X-Corvo-Signature`, and as the
-// Standard Webhooks specification describes.
+// Builds the body and the headers of a webhook delivery. Each delivery has two signatures: Corvo's own in
+// `X-Corvo-Signature`, and a second in `webhook-signature` that follows the Standard Webhooks specification.
 
 import { createHmac, randomBytes } from "node:crypto";
 import type { WebhookDeliveryRecord, WebhookRecord } from "@corvo/engine";
@@ -74,7 +74,7 @@ function standardKey(secret: string): Buffer | string {
   return base64 === undefined ? secret : Buffer.from(base64, "base64");
 }
 
-/** Percent-encodes an ID, because it can contain characters that a header cannot. */
+/** Percent-encodes an ID, because IDs can contain characters that are not allowed in HTTP headers. */
 function headerText(text: string): string {
   return encodeURIComponent(text);
 }

@@ -11,12 +11,18 @@ import type { Engine } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
 import { defaultNamespace } from "../../auth/principal.js";
 
-/** The maximum number of workers whose lease revisions are kept. Above this limit, the oldest revision is dropped. */
+/**
+ * The maximum number of workers for which this node remembers a lease revision (a number that changes when the worker
+ * loses a lease). Above this limit, the oldest revision is dropped.
+ */
 const revisionsMax = 10_000;
 
 const keyOf = (namespace: string, id: string): string => `${namespace || defaultNamespace} ${id}`;
 
-/** Keeps each worker's lease revision, and the requests that wait for it to change. */
+/**
+ * Keeps each worker's lease revision, a number that changes whenever the worker loses a lease. It also holds the
+ * long-poll requests that wait for a revision to change.
+ */
 export class LeaseWatches {
   private readonly revisions = new Map<string, number>();
   private readonly waiting = new Map<string, Set<() => void>>();
@@ -28,8 +34,8 @@ export class LeaseWatches {
   ) {}
 
   /**
-   * Calls `respond` once with the worker's revision: when it differs from `known`, after `waitMs`, or when the returned
-   * function is called.
+   * Waits for a worker's lease revision to differ from `known`, and then calls `respond` once with the current
+   * revision. The wait also ends after `waitMs` milliseconds, or when the returned function is called.
    */
   watch(namespace: string, id: string, known: number, waitMs: number, respond: (revision: number) => void): () => void {
     const key = keyOf(namespace, id);
@@ -47,7 +53,9 @@ export class LeaseWatches {
     return finish;
   }
 
-  /** Call this after each applied entry. */
+  /**
+   * Wakes the waiting requests of workers that have just lost a lease. Call this after each Raft log entry is applied.
+   */
   applied(): void {
     for (const { namespace, id } of this.engine.takeInterruptedWorkers()) {
       const key = keyOf(namespace, id);

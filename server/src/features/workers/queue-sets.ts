@@ -34,8 +34,8 @@ interface Entry extends KnownQueueSet {
 /** The memory limit for all queue sets together. One namespace can use half of it. */
 const allBytesMax = 256 * 1024 * 1024;
 /**
- * Each queue set counts as at least this many bytes against the memory limit. This also limits the number of sets that
- * a new job must be matched against.
+ * Each cached queue set counts as at least this many bytes against the memory limit. The minimum caps the number of
+ * cached sets, which matters because each new job must be matched against them.
  */
 const setBytes = 64 * 1024;
 const queueBytes = 128;
@@ -53,7 +53,10 @@ export class QueueSets {
     this.memory = new SharedLimit(bytesMax);
   }
 
-  /** Returns the set with this content, and adds it if necessary. Throws if the caller cannot use one of its patterns. */
+  /**
+   * Returns the cached queue set with the same content as `set`, and adds it to the cache if necessary. Throws if the
+   * caller may not use one of the set's queue patterns.
+   */
   add(caller: Caller, set: QueueSetSpec): KnownQueueSet {
     const text = JSON.stringify(set);
     const id = hash("sha256", text, "base64url").slice(0, 22);

@@ -40,9 +40,9 @@ export class WorkerCommands {
   }
 
   /**
-   * Returns the queues that a fetch may wait on, and the command to write to the Raft log. A worker that was told to be
-   * quiet or to stop gets `noQueues`. The exception is a retry of a fetch that already ran, which still gets its
-   * original response.
+   * Applies an operator's quiet or stop command to a worker's fetch. Returns the fetch command to write to the Raft
+   * log, and the queues that the fetch may wait on. A worker that must not take jobs gets the placeholder list
+   * `noQueues`. The exception is a retry of a fetch that already ran, which still gets its original response.
    */
   allowed(command: Command, queues: readonly string[], id: string): { command: Command; queues: readonly string[] } {
     if (this.of(command.namespace ?? "", queues, id) === "") return { command, queues };
@@ -63,7 +63,10 @@ export class WorkerCommands {
     return (this.of(command.namespace ?? "", queues, id) !== "") !== (given === noQueues);
   }
 
-  /** Registers a waiting fetch. Call the returned function when it has a response. */
+  /**
+   * Registers a worker's fetch that is waiting for jobs, so that `changed` can interrupt it by calling `end`. Call the
+   * returned function when the fetch has a response.
+   */
   sleeps(namespace: string, worker: FetchingWorker, end: () => void): () => void {
     const { workerId: id, queues } = worker;
     if (id === "") return () => {};

@@ -38,7 +38,10 @@ export interface FetchingWorker {
 
 /** A worker that has sent no request for this long is forgotten. */
 const forgetAfterMs = 3_600_000;
-/** A worker can fetch from several queue sets, for example one for its threads and one for its process pool. */
+/**
+ * The maximum number of queue sets (lists of queues to fetch from) that are remembered for each worker. A worker can
+ * have several, for example one for its threads and one for its process pool.
+ */
 const setsMax = 4;
 /** How often the registry removes the workers that have sent no request for `forgetAfterMs`. */
 const cleanMs = 60_000;
@@ -49,8 +52,8 @@ const cleanMs = 60_000;
 export const reportedWorkersMax = 10_000;
 
 /**
- * The workers that this node has heard from. When a namespace has too many, the one that has been silent the longest
- * is forgotten. Other namespaces are not affected.
+ * Tracks the workers that have sent requests to this node. When a namespace has too many workers, its least recently
+ * seen worker is forgotten. Other namespaces are not affected.
  */
 export class WorkerRegistry {
   /** The workers by namespace and `workerKey`. Each inner map is ordered by the last request, oldest first. */
@@ -83,8 +86,8 @@ export class WorkerRegistry {
   }
 
   /**
-   * Records that a worker has fetched from a queue set. The Raft log does not record the whole set, because a fetch
-   * command names only the few queues that the leader chose from it.
+   * Records which queue set (list of queue names and patterns) a worker fetches from. The set cannot be read from the
+   * Raft log, because a fetch command contains only the few queues that the leader chose from the set.
    */
   selects(namespace: string, fetching: FetchingWorker, selection: QueueSelection): void {
     if (fetching.workerId === "") return;
@@ -113,7 +116,8 @@ export class WorkerRegistry {
     if (known !== undefined) this.remove(namespace, key);
     if (!this.rows.add([namespace], 1)) {
       const oldest = this.reported.get(namespace)?.keys().next().value;
-      if (oldest === undefined) return worker; // Other namespaces have taken all the room, so it is not listed.
+      // If other namespaces have filled the registry, the worker is returned without being stored.
+      if (oldest === undefined) return worker;
       this.remove(namespace, oldest);
       this.rows.add([namespace], 1);
     }
