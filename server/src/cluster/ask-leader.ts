@@ -20,8 +20,7 @@ export type Outcome = LeaderResponse | "unsent" | "refused" | "lost" | "oversize
 
 /**
  * Sends a request with a fully buffered body to the leader. Aborting the signal `gone` cancels the request. Failures
- * are reported through the `Outcome`. The promise rejects only if the request cannot be started, for example because
- * the connection is just closing.
+ * are reported through the `Outcome`. The promise rejects only if Node refuses to start the request.
  */
 export function askLeader(
   http: PeerHttp,
