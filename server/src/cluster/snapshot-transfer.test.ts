@@ -4,7 +4,7 @@ import { PassThrough } from "node:stream";
 import { ManualClock } from "@corvo/protocol";
 import { TlsLinks } from "@corvo/raft";
 import type { OpenedReplica } from "@corvo/replica";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Log } from "../util/log.js";
 import { type PeerHandler, PeerHttp } from "./peer-http.js";
 import { SnapshotTransfers } from "./snapshot-transfer.js";
@@ -136,4 +136,30 @@ test("a returning node needs room for all newer records, even if its archive is 
   await sender.send({ to: 2, index: 1, frame: () => new Uint8Array() }, listener.address);
   await Promise.all([leader.close(), node.close(), listener.close()]);
   expect(receiver.noRoom).toEqual(expect.stringContaining("1164 MiB are needed, 1000 MiB are free"));
+});
+
+test("a snapshot that the follower no longer needs counts as delivered, so that Raft does not send it again", async () => {
+  const links = new TlsLinks({ credentials: { keys: [new Uint8Array(32)] } });
+  const [leader, node] = [new PeerHttp(links, clock), new PeerHttp(links, clock)];
+  const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
+  const reportSnapshot = vi.fn();
+  const takeSnapshot: OpenedReplica["takeSnapshot"] = async (receive) => {
+    await Array.fromAsync((await receive({ segment: 1, offset: 0 }))!.transfer.chunks);
+    return false;
+  };
+  const opened = {
+    takeSnapshot,
+    offerSnapshot: () => ({ meta: { index: 1, term: 1, conf: new Uint8Array() }, records: [], chunks: [] }),
+    replica: { engine: { archiveEnd: { segment: 1, offset: 0 } } },
+    snapshotter: {},
+    raft: { reportSnapshot },
+  } as unknown as OpenedReplica;
+  const [sender, receiver] = [leader, node].map((http) => new SnapshotTransfers(http, opened, log, disk, clock));
+  receiver.accept(
+    () => {},
+    () => {},
+  );
+  await sender.send({ to: 2, index: 1, frame: () => new Uint8Array() }, listener.address);
+  await Promise.all([leader.close(), node.close(), listener.close()]);
+  expect([sender.sent, reportSnapshot.mock.calls]).toEqual([0, [[2, true]]]);
 });

@@ -111,18 +111,17 @@ export class SnapshotTransfers {
   async send({ to, index, frame }: SnapshotWanted, address: string | undefined): Promise<void> {
     if (this.sending.has(to)) return;
     this.sending.add(to);
-    let taken = false;
+    let hasArrived = false;
     try {
-      if (address !== undefined) taken = await this.sendTo(to, address, index, frame);
+      if (address !== undefined) hasArrived = await this.sendTo(to, address, index, frame);
     } catch (cause) {
       this.log.warn("could not send a snapshot to another node; retrying", {
         to: address,
         error: (cause as Error).message,
       });
     } finally {
-      if (taken) this.sent++;
       this.sending.delete(to);
-      this.opened.raft.reportSnapshot(to, taken);
+      this.opened.raft.reportSnapshot(to, hasArrived);
     }
   }
 
@@ -151,7 +150,10 @@ export class SnapshotTransfers {
       const offered = { transfer, frame: frame(transfer.meta) };
       const [response] = await Promise.all([textOf(stream), pipeline(encodeSnapshot(offered), stream)]);
       this.log.info("sent a snapshot to another node", { to: address, index: transfer.meta.index, taken: response });
-      return response === "yes";
+      if (response === "yes") this.sent++;
+      // A follower also discards a snapshot that it already has. Raft must then ask where the follower's log ends, which
+      // it does only after a success. It would otherwise send the same snapshot for ever.
+      return response === "yes" || response === "no";
     } finally {
       resetStream(stream);
     }
