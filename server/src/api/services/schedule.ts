@@ -60,7 +60,8 @@ export const scheduleService = (deps: RpcDeps): Handlers<typeof pb.ScheduleServi
       // Every worker declares its schedules again at regular intervals. If the schedules are unchanged, we respond
       // without writing to the Raft log.
       const isPlain = !request.force && !request.validateOnly && !isChosenId(request.requestId);
-      if (isPlain && readsOf(deps, call).isScheduleSetAt(request.name, version))
+      const mayBeValid = request.schedules.length > 0 || request.allowEmpty;
+      if (isPlain && mayBeValid && readsOf(deps, call).isScheduleSetAt(request.name, version))
         return { inEffect: true, repeatAfterMs };
       const schedules = request.schedules.map((one) => ({ ...one, set: "", principal: principalName(call) }));
       const response = await declare({ ...request, schedules, version }, context);
