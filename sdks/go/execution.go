@@ -45,8 +45,8 @@ type execution struct {
 	// delivered again before that response arrives.
 	mayBeSuspended atomic.Bool
 	// These two fields are set before the handler starts.
-	generations map[string]uint32 // of the keys; unlike the records, it can still be read after the execution
-	rollback    *rollback         // is nil unless the job is rolling back
+	keys     keyParts  // unlike the records, it can still be read after the execution
+	rollback *rollback // is nil unless the job is rolling back
 
 	mu           sync.Mutex // guards all the following fields
 	records      *stepRecords

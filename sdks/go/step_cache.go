@@ -23,13 +23,20 @@ const (
 type stepRecords struct {
 	jobID  string
 	byName map[string]*corvov1.StepRecord
-	// generations has the generations of the steps' keys, for the steps whose generation is not 0.
-	generations map[string]uint32
-	cursor      string
-	bytes       int
+	keys   keyParts
+	cursor string
+	bytes  int
 	// The server changes the cursor whenever it changes one of these two.
 	isCancelling bool
 	linger       time.Duration
+}
+
+// keyParts is what the server contributes to the keys of a job's steps.
+type keyParts struct {
+	// prefix replaces the job's ID and iteration if the job was imported.
+	prefix string
+	// generations has the steps whose generation is not 0.
+	generations map[string]uint32
 }
 
 func newStepRecords(jobID string) *stepRecords {
@@ -37,7 +44,7 @@ func newStepRecords(jobID string) *stepRecords {
 }
 
 func (r *stepRecords) clear() {
-	r.byName, r.generations, r.bytes = make(map[string]*corvov1.StepRecord), nil, 0
+	r.byName, r.keys, r.bytes = make(map[string]*corvov1.StepRecord), keyParts{}, 0
 }
 
 func (r *stepRecords) put(record *corvov1.StepRecord) {

@@ -109,7 +109,7 @@ func listSteps(
 	jobID, cursor string, read func(*corvov1.ListStepsRequest) (*corvov1.ListStepsResponse, error),
 ) (*corvov1.ListStepsResponse, error) {
 	records, restarted := make(map[string]*corvov1.StepRecord), false
-	var generations map[string]uint32 // only a first page has them
+	var keys keyParts // only a first page has them
 	for {
 		page, err := read(&corvov1.ListStepsRequest{JobId: jobID, Cursor: cursor})
 		if err != nil {
@@ -120,13 +120,13 @@ func listSteps(
 			restarted = true
 		}
 		if page.Restarted || cursor == "" {
-			generations = page.Generations
+			keys = keyParts{page.KeyPrefix, page.Generations}
 		}
 		for _, record := range page.Steps {
 			records[record.Name] = record
 		}
 		if cursor = page.Cursor; !page.HasMore {
-			page.Generations = generations
+			page.KeyPrefix, page.Generations = keys.prefix, keys.generations
 			page.Restarted, page.Steps = restarted, slices.SortedFunc(maps.Values(records), func(a, b *corvov1.StepRecord) int {
 				return cmp.Compare(a.CreatedVersion, b.CreatedVersion)
 			})

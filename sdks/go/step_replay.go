@@ -33,7 +33,7 @@ type replay struct {
 
 func (e *execution) beginReplay() {
 	var lastVersion uint32
-	e.received, e.generations = make(map[uint32]bool), e.records.generations
+	e.received, e.keys = make(map[uint32]bool), e.records.keys
 	e.rollback = e.findRollback()
 	for _, r := range e.records.byName {
 		if e.rollback.hides(r.CreatedVersion) {

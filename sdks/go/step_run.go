@@ -56,7 +56,7 @@ type StepRun struct {
 	Name string
 	// Key is "<job ID>/<iteration>/<name>". Pass it to other systems as an idempotency key. It is the same in every attempt, and
 	// changes only if [WithFromStep] or [WithFromStart] repeats the step after it has completed or may have been undone.
-	// It then has "<iteration>.<generation>".
+	// It then has "<iteration>.<generation>". An imported job keeps the keys that it had under its old ID.
 	Key string
 
 	call            *stepCall
@@ -129,10 +129,14 @@ func (e *execution) stepKey(name string) string {
 	if d.Agent != nil {
 		iteration = max(1, d.Agent.Iteration)
 	}
-	if generation := e.generations[name]; generation > 0 {
-		return fmt.Sprintf("%s/%d.%d/%s", d.ID, iteration, generation, name)
+	prefix := e.keys.prefix
+	if prefix == "" {
+		prefix = fmt.Sprintf("%s/%d", d.ID, iteration)
 	}
-	return fmt.Sprintf("%s/%d/%s", d.ID, iteration, name)
+	if generation := e.keys.generations[name]; generation > 0 {
+		return fmt.Sprintf("%s.%d/%s", prefix, generation, name)
+	}
+	return prefix + "/" + name
 }
 
 // run calls the function if the server allows it, and records how that went. It returns an outcome if the execution must halt.

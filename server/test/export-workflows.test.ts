@@ -59,6 +59,7 @@ it("a workflow continues with its records, signals and descendants, and its sequ
   expect(await copy()).toMatchObject({ restored_jobs: 5 });
 
   const label = await target.take("label", 600);
+  expect((await stepsOf(target, label.job_id)).cursor).toBeUndefined();
   const ship = (await target.job(label.job_id)).parent_id;
   const head = (await target.job(ship)).parent_id;
   expect(await target.job(head)).toMatchObject({ state: "scheduled", suspended: true });
@@ -79,7 +80,7 @@ it("a workflow continues with its records, signals and descendants, and its sequ
   expect((await target.take("order", 600)).payload).toBe("successor");
 });
 
-it("generations, approvals and open questions are kept, and a job that may be inside a step is held", async () => {
+it("generations, approvals and open questions are kept, and a job inside a step with one attempt is held", async () => {
   const { source, target, exported, copy } = await namespaces();
   await source.add("order", { unique_key: "asking" });
   const old = await play(source, "order", [charge]);
@@ -89,10 +90,10 @@ it("generations, approvals and open questions are kept, and a job that may be in
   await source.post(`jobs/${old}/approve`, { hold_id: (await source.job(old)).holds[0].id });
   await play(source, "order", [{ ...ask, name: "again" }], "again");
   await source.add("running", { unique_key: "running" });
-  await play(source, "running", [charge, { name: "ship", begin: true }]);
+  await play(source, "running", [charge, { name: "ship", begin: true, max_attempts: 1 }]);
   expect((await exported()).jobs[0].workflow.approvals).toBe(1);
   expect((await copy()).warnings).toContainEqual(
-    expect.stringContaining("jobs[1]: imported as held, because a step may"),
+    expect.stringContaining("jobs[1]: imported as held, because a step with a single attempt"),
   );
 
   const find = async (queue: string, unique_key: string) =>
@@ -102,6 +103,57 @@ it("generations, approvals and open questions are kept, and a job that may be in
   expect(holds).toMatchObject([{ kind: "question", step: "again" }]);
   expect(await stepsOf(target, id)).toMatchObject({ generations: { charge: 1 }, steps: [{}, { approved: true }, {}] });
   expect((await target.post(`jobs/${id}/approve`, { hold_id: holds[0].id })).json.status).toBe("pending");
+});
+
+it("steps keep their keys through imports and retries, so an interrupted step needs no hold", async () => {
+  const { source, target, exported, load, copy } = await namespaces();
+  await source.add("order");
+  const old = await play(source, "order", [{ name: "charge", begin: true }]);
+  await copy();
+  const { job_id } = await target.take("order", 600);
+  expect((await stepsOf(target, job_id)).key_prefix).toBe(`${old}/1`);
+
+  // This retry removes the job's only record.
+  await target.post(`fail/${job_id}`, { error: "timed out", final: true });
+  expect((await target.post(`jobs/${job_id}/retry`, {})).status).toBe(200);
+  expect(await stepsOf(target, job_id)).toMatchObject({ steps: [], key_prefix: `${old}/1` });
+  const again = (await root.get(`admin/backup?format=json&namespace=to${tests}`)).json;
+  await target.delete(`jobs/${job_id}`);
+  for (const file of [again, await exported()]) {
+    await load(file);
+    const leased = await target.take("order", 600);
+    expect((await stepsOf(target, leased.job_id)).key_prefix).toBe(`${old}/1`);
+  }
+});
+
+it("an imported agent keeps the keys of its current iteration, and repeats none in the later ones", async () => {
+  const { source, target, copy } = await namespaces();
+  await source.add("agent", { agent: { max_iterations: 5 } });
+  await source.post(`ack/${await play(source, "agent", [charge])}`, { agent_status: "continue" });
+  const old = await play(source, "agent", [{ name: "charge", begin: true }]);
+  await copy();
+  const id = await play(target, "agent", [charge]);
+  expect((await stepsOf(target, id)).key_prefix).toBe(`${old}/2`);
+  await target.post(`ack/${id}`, { agent_status: "continue" });
+  expect((await stepsOf(target, id)).key_prefix).toBeUndefined();
+});
+
+it("a failed call keeps its child's ID for its undo, but a retry never runs that child of another job", async () => {
+  const { source, exported } = await namespaces();
+  await source.add("order");
+  await play(source, "order", [call("ship")], "ship");
+  const child = (await source.take("ship", 600)).job_id;
+  await source.post(`fail/${child}`, { error: "no courier", final: true });
+  const file = await exported();
+  await root.post("admin/restore?state=pending", { ...file, jobs: [{ ...file.jobs[0], queue: "copy" }] });
+  const { job_id } = await source.take("copy", 600);
+  expect((await stepsOf(source, job_id)).steps).toMatchObject([{ state: "failed", child_job_id: child }]);
+
+  await source.post(`fail/${job_id}`, { error: "no courier", final: true });
+  await source.post(`jobs/${job_id}/retry`, {});
+  await source.take("copy", 600);
+  await expect.poll(async () => (await stepsOf(source, job_id)).steps[0].error_reason).toBe("CHILD_DELETED");
+  expect((await source.job(child)).state).toBe("dead");
 });
 
 it("a job that cannot be imported takes with it all that needs it", async () => {
@@ -142,6 +194,7 @@ it("a workflow that was edited into nonsense is rejected, and only an admin's im
     { steps: [run, { ...wait, deadline: undefined }] },
     { steps: [run] },
     { awaited_count: 2 },
+    { key_prefix: "order-7" },
     { surprise: true },
   ]) {
     const { status, json } = await load({ jobs: [{ ...file.jobs[0], workflow: { ...workflow, ...change } }] });

@@ -9,7 +9,7 @@ import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
 import type { FileValue, JsonFields } from "./import-file.js";
 import type { FileJob, ImportPlan } from "./import-plan.js";
-import { mayRepeatStep } from "./import-workflows.js";
+import { mayRepeatSingleAttempt } from "./import-workflows.js";
 
 export type JobRequest = Exclude<MessageInitShape<typeof EnqueueRequestSchema>, { $typeName: string }>;
 
@@ -26,7 +26,7 @@ const optionBytesMax = 6 * limits.webhookUrlBytesMax;
  */
 const holdReasonBytesMax = 32 * 1024;
 const interruptedReason =
-  "a step may have been interrupted before the export, and would run again with a new key. Check that it has not taken effect";
+  "a step with a single attempt may have been running during the export, and would run again. Check that it has not taken effect";
 const sharedLimitReason =
   "the job shared a cost limit with a finished ancestor, and the import cannot keep their total. It could now spend that whole limit by itself";
 /** Stands in for the new ID of a parent or dependency during validation, when no job has been enqueued yet. */
@@ -58,7 +58,7 @@ export class ImportRequests {
     const holdReason = fields.string("hold_reason", holdReasonBytesMax) || (isHeld ? "held" : "");
     if (holdReason !== "") this.warnings.add("held", value.field);
     const workflow = job.workflow();
-    const mayRepeat = mayRepeatStep(workflow);
+    const mayRepeat = mayRepeatSingleAttempt(workflow, fields.int32("max_retries"));
     if (mayRepeat) this.warnings.add("interrupted", value.field);
     const losesLimit = !job.isFinished && fields.given("shares_cost_limit") !== undefined;
     if (losesLimit) this.warnings.add("sharedLimit", value.field);
@@ -253,7 +253,7 @@ const texts = {
   sharedLimit:
     "imported as held, because the job shared a cost limit with a finished ancestor. Approve the job if it may spend that whole limit by itself",
   interrupted:
-    "imported as held, because a step may have been interrupted and its key changes with the job's ID. Check that the step has not taken effect, and approve the job",
+    "imported as held, because a step with a single attempt may have been running. Check that the step has not taken effect, and approve the job",
   duplicate: "skipped because another job has the same unique key or idempotency key",
   held: "was held or rejected, so it was imported as held and needs an approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",

@@ -30,11 +30,15 @@ export function childrenOf(workflow: ExportedWorkflow | undefined): Map<string, 
 }
 
 /**
- * Reports whether a workflow step may have been running, with no result recorded yet, when the job was exported. After
- * the import, that step would run again with a different idempotency key, because the key includes the job's ID.
+ * Reports whether a function with a single attempt may have been running when the job was exported. Other functions
+ * simply run again with the same key, but this one must not run twice. `attemptsOfJob` is the default for its steps.
  */
-export function mayRepeatStep(workflow: ExportedWorkflow | undefined): boolean {
-  return workflow !== undefined && !workflow.isBetweenSteps && workflow.steps.length + workflow.carryOvers.length > 0;
+export function mayRepeatSingleAttempt(
+  workflow: ExportedWorkflow | undefined,
+  attemptsOfJob: number | undefined,
+): boolean {
+  const running = workflow?.steps.filter(({ kind, state }) => kind === StepKind.RUN && state === StepState.OPEN) ?? [];
+  return running.some(({ maxAttempts }) => (maxAttempts || (attemptsOfJob ?? Infinity)) <= 1);
 }
 
 /**

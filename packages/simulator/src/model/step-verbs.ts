@@ -159,6 +159,7 @@ export function addStep(state: State, job: Job, write: StepWrite, asks = true): 
     undoVersion: 0,
     blocksRollback: false,
     childHasUndos: false,
+    childNotImported: false,
     childCheckedVersion: 0,
     name: write.name,
     kind: kindOf(write),

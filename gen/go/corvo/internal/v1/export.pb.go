@@ -52,8 +52,11 @@ type ExportedWorkflow struct {
 	DescendantHasApproval bool `protobuf:"varint,11,opt,name=descendant_has_approval,json=descendantHasApproval,proto3" json:"descendant_has_approval,omitempty"`
 	// The same as `ArchivedTotals.has_intervention`.
 	DescendantHasIntervention bool `protobuf:"varint,12,opt,name=descendant_has_intervention,json=descendantHasIntervention,proto3" json:"descendant_has_intervention,omitempty"`
-	unknownFields             protoimpl.UnknownFields
-	sizeCache                 protoimpl.SizeCache
+	// What the keys of the job's steps start with: the job's ID and its iteration before its first export, as in
+	// `job_ID/1`. It is empty if the job has not used any key yet.
+	KeyPrefix     string `protobuf:"bytes,13,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExportedWorkflow) Reset() {
@@ -170,11 +173,18 @@ func (x *ExportedWorkflow) GetDescendantHasIntervention() bool {
 	return false
 }
 
+func (x *ExportedWorkflow) GetKeyPrefix() string {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return ""
+}
+
 var File_corvo_internal_v1_export_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_export_proto_rawDesc = "" +
 	"\n" +
-	"\x1ecorvo/internal/v1/export.proto\x12\x11corvo.internal.v1\x1a\x1bcorvo/internal/v1/job.proto\x1a\x13corvo/v1/step.proto\"\xb7\x04\n" +
+	"\x1ecorvo/internal/v1/export.proto\x12\x11corvo.internal.v1\x1a\x1bcorvo/internal/v1/job.proto\x1a\x13corvo/v1/step.proto\"\xd6\x04\n" +
 	"\x10ExportedWorkflow\x12*\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.corvo.v1.StepRecordR\x05steps\x12A\n" +
 	"\vcarry_overs\x18\x02 \x03(\v2 .corvo.internal.v1.StepCarryOverR\n" +
@@ -190,7 +200,9 @@ const file_corvo_internal_v1_export_proto_rawDesc = "" +
 	"\x13covered_by_approval\x18\n" +
 	" \x01(\bR\x11coveredByApproval\x126\n" +
 	"\x17descendant_has_approval\x18\v \x01(\bR\x15descendantHasApproval\x12>\n" +
-	"\x1bdescendant_has_intervention\x18\f \x01(\bR\x19descendantHasInterventionB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x1bdescendant_has_intervention\x18\f \x01(\bR\x19descendantHasIntervention\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\r \x01(\tR\tkeyPrefixB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_export_proto_rawDescOnce sync.Once

@@ -380,12 +380,14 @@ func (x *JobDocument) GetLateMs() uint32 {
 // What a step's next run takes over from records that a retry or a revision has removed.
 type StepCarryOver struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The step's name.
+	// The step's name. It is empty in the row that has `key_prefix`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// How often the step's function was made to run again after it had completed.
 	Generation uint32 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	// The deadline of a wait that was cancelled with its job, in Unix milliseconds, or 0.
-	DeadlineMs    float64 `protobuf:"fixed64,3,opt,name=deadline_ms,json=deadlineMs,proto3" json:"deadline_ms,omitempty"`
+	DeadlineMs float64 `protobuf:"fixed64,3,opt,name=deadline_ms,json=deadlineMs,proto3" json:"deadline_ms,omitempty"`
+	// The same as `ExportedWorkflow.key_prefix`, for an imported job.
+	KeyPrefix     string `protobuf:"bytes,4,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -439,6 +441,13 @@ func (x *StepCarryOver) GetDeadlineMs() float64 {
 		return x.DeadlineMs
 	}
 	return 0
+}
+
+func (x *StepCarryOver) GetKeyPrefix() string {
+	if x != nil {
+		return x.KeyPrefix
+	}
+	return ""
 }
 
 // The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
@@ -1334,14 +1343,16 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x06totals\x18C \x01(\fR\x06totals\x12*\n" +
 	"\x10uncertain_before\x18\xa5\x01 \x01(\rR\x0funcertainBefore\x12\x1b\n" +
 	"\tlinger_ms\x18K \x01(\rR\blingerMs\x12\x17\n" +
-	"\alate_ms\x18L \x01(\rR\x06lateMs:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
+	"\alate_ms\x18L \x01(\rR\x06lateMs:\x06\x9a\xb5\x18\x02\b\x01\"\x83\x01\n" +
 	"\rStepCarryOver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\rR\n" +
 	"generation\x12\x1f\n" +
 	"\vdeadline_ms\x18\x03 \x01(\x01R\n" +
-	"deadlineMs\"\xef\x01\n" +
+	"deadlineMs\x12\x1d\n" +
+	"\n" +
+	"key_prefix\x18\x04 \x01(\tR\tkeyPrefix\"\xef\x01\n" +
 	"\x0eArchivedTotals\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12)\n" +
 	"\x10descendant_nanos\x18\x02 \x01(\x01R\x0fdescendantNanos\x12\x1d\n" +

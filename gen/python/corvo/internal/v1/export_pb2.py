@@ -16,7 +16,7 @@ from corvo.internal.v1 import job_pb2 as corvo_dot_internal_dot_v1_dot_job__pb2
 from corvo.v1 import step_pb2 as corvo_dot_v1_dot_step__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1e\x63orvo/internal/v1/export.proto\x12\x11\x63orvo.internal.v1\x1a\x1b\x63orvo/internal/v1/job.proto\x1a\x13\x63orvo/v1/step.proto\"\xb7\x04\n\x10\x45xportedWorkflow\x12*\n\x05steps\x18\x01 \x03(\x0b\x32\x14.corvo.v1.StepRecordR\x05steps\x12\x41\n\x0b\x63\x61rry_overs\x18\x02 \x03(\x0b\x32 .corvo.internal.v1.StepCarryOverR\ncarryOvers\x12=\n\x0eunread_signals\x18\x03 \x03(\x0b\x32\x16.corvo.v1.UnreadSignalR\runreadSignals\x12#\n\rawaited_steps\x18\x04 \x03(\tR\x0c\x61waitedSteps\x12#\n\rawaited_count\x18\x05 \x01(\rR\x0c\x61waitedCount\x12(\n\x10is_between_steps\x18\x06 \x01(\x08R\x0eisBetweenSteps\x12\x1f\n\x0bparent_step\x18\x07 \x01(\tR\nparentStep\x12\x1a\n\x08\x64\x65tached\x18\x08 \x01(\x08R\x08\x64\x65tached\x12\x1c\n\tapprovals\x18\t \x01(\rR\tapprovals\x12.\n\x13\x63overed_by_approval\x18\n \x01(\x08R\x11\x63overedByApproval\x12\x36\n\x17\x64\x65scendant_has_approval\x18\x0b \x01(\x08R\x15\x64\x65scendantHasApproval\x12>\n\x1b\x64\x65scendant_has_intervention\x18\x0c \x01(\x08R\x19\x64\x65scendantHasInterventionB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1e\x63orvo/internal/v1/export.proto\x12\x11\x63orvo.internal.v1\x1a\x1b\x63orvo/internal/v1/job.proto\x1a\x13\x63orvo/v1/step.proto\"\xd6\x04\n\x10\x45xportedWorkflow\x12*\n\x05steps\x18\x01 \x03(\x0b\x32\x14.corvo.v1.StepRecordR\x05steps\x12\x41\n\x0b\x63\x61rry_overs\x18\x02 \x03(\x0b\x32 .corvo.internal.v1.StepCarryOverR\ncarryOvers\x12=\n\x0eunread_signals\x18\x03 \x03(\x0b\x32\x16.corvo.v1.UnreadSignalR\runreadSignals\x12#\n\rawaited_steps\x18\x04 \x03(\tR\x0c\x61waitedSteps\x12#\n\rawaited_count\x18\x05 \x01(\rR\x0c\x61waitedCount\x12(\n\x10is_between_steps\x18\x06 \x01(\x08R\x0eisBetweenSteps\x12\x1f\n\x0bparent_step\x18\x07 \x01(\tR\nparentStep\x12\x1a\n\x08\x64\x65tached\x18\x08 \x01(\x08R\x08\x64\x65tached\x12\x1c\n\tapprovals\x18\t \x01(\rR\tapprovals\x12.\n\x13\x63overed_by_approval\x18\n \x01(\x08R\x11\x63overedByApproval\x12\x36\n\x17\x64\x65scendant_has_approval\x18\x0b \x01(\x08R\x15\x64\x65scendantHasApproval\x12>\n\x1b\x64\x65scendant_has_intervention\x18\x0c \x01(\x08R\x19\x64\x65scendantHasIntervention\x12\x1d\n\nkey_prefix\x18\r \x01(\tR\tkeyPrefixB5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -25,5 +25,5 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['DESCRIPTOR']._options = None
   _globals['DESCRIPTOR']._serialized_options = b'Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1'
   _globals['_EXPORTEDWORKFLOW']._serialized_start=104
-  _globals['_EXPORTEDWORKFLOW']._serialized_end=671
+  _globals['_EXPORTEDWORKFLOW']._serialized_end=702
 # @@protoc_insertion_point(module_scope)

@@ -22,6 +22,7 @@ class ExportedWorkflow(_message.Message):
     COVERED_BY_APPROVAL_FIELD_NUMBER: _ClassVar[int]
     DESCENDANT_HAS_APPROVAL_FIELD_NUMBER: _ClassVar[int]
     DESCENDANT_HAS_INTERVENTION_FIELD_NUMBER: _ClassVar[int]
+    KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     steps: _containers.RepeatedCompositeFieldContainer[_step_pb2.StepRecord]
     carry_overs: _containers.RepeatedCompositeFieldContainer[_job_pb2.StepCarryOver]
     unread_signals: _containers.RepeatedCompositeFieldContainer[_step_pb2.UnreadSignal]
@@ -34,4 +35,5 @@ class ExportedWorkflow(_message.Message):
     covered_by_approval: bool
     descendant_has_approval: bool
     descendant_has_intervention: bool
-    def __init__(self, steps: _Optional[_Iterable[_Union[_step_pb2.StepRecord, _Mapping]]] = ..., carry_overs: _Optional[_Iterable[_Union[_job_pb2.StepCarryOver, _Mapping]]] = ..., unread_signals: _Optional[_Iterable[_Union[_step_pb2.UnreadSignal, _Mapping]]] = ..., awaited_steps: _Optional[_Iterable[str]] = ..., awaited_count: _Optional[int] = ..., is_between_steps: _Optional[bool] = ..., parent_step: _Optional[str] = ..., detached: _Optional[bool] = ..., approvals: _Optional[int] = ..., covered_by_approval: _Optional[bool] = ..., descendant_has_approval: _Optional[bool] = ..., descendant_has_intervention: _Optional[bool] = ...) -> None: ...
+    key_prefix: str
+    def __init__(self, steps: _Optional[_Iterable[_Union[_step_pb2.StepRecord, _Mapping]]] = ..., carry_overs: _Optional[_Iterable[_Union[_job_pb2.StepCarryOver, _Mapping]]] = ..., unread_signals: _Optional[_Iterable[_Union[_step_pb2.UnreadSignal, _Mapping]]] = ..., awaited_steps: _Optional[_Iterable[str]] = ..., awaited_count: _Optional[int] = ..., is_between_steps: _Optional[bool] = ..., parent_step: _Optional[str] = ..., detached: _Optional[bool] = ..., approvals: _Optional[int] = ..., covered_by_approval: _Optional[bool] = ..., descendant_has_approval: _Optional[bool] = ..., descendant_has_intervention: _Optional[bool] = ..., key_prefix: _Optional[str] = ...) -> None: ...

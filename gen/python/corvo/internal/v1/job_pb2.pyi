@@ -87,10 +87,12 @@ class StepCarryOver(_message.Message):
     NAME_FIELD_NUMBER: _ClassVar[int]
     GENERATION_FIELD_NUMBER: _ClassVar[int]
     DEADLINE_MS_FIELD_NUMBER: _ClassVar[int]
+    KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     name: str
     generation: int
     deadline_ms: float
-    def __init__(self, name: _Optional[str] = ..., generation: _Optional[int] = ..., deadline_ms: _Optional[float] = ...) -> None: ...
+    key_prefix: str
+    def __init__(self, name: _Optional[str] = ..., generation: _Optional[int] = ..., deadline_ms: _Optional[float] = ..., key_prefix: _Optional[str] = ...) -> None: ...
 
 class ArchivedTotals(_message.Message):
     __slots__ = ()

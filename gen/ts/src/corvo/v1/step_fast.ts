@@ -81,6 +81,7 @@ export class StepRecordReader extends Reader {
   blocksRollback = false;
   childCheckedVersion = -0;
   childHasUndos = false;
+  childNotImported = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -148,6 +149,7 @@ export class StepRecordReader extends Reader {
     this.blocksRollback = false;
     this.childCheckedVersion = 0;
     this.childHasUndos = false;
+    this.childNotImported = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -853,6 +855,22 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 44: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8388608) !== 0) this.hasUnknown = true;
+          seen |= 8388608;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childNotImported = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.childNotImported = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -905,6 +923,7 @@ export const StepRecordTag = {
   blocksRollback: 328,
   childCheckedVersion: 336,
   childHasUndos: 344,
+  childNotImported: 352,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -950,6 +969,7 @@ export interface StepRecordInit {
   blocksRollback?: boolean;
   childCheckedVersion?: number;
   childHasUndos?: boolean;
+  childNotImported?: boolean;
 }
 
 let startedAtOfStepRecord = 0;
@@ -1015,6 +1035,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.blocksRollback !== undefined && init.blocksRollback) putBool(w, 328, init.blocksRollback);
   if (init.childCheckedVersion !== undefined && init.childCheckedVersion !== 0) putUint32(w, 336, init.childCheckedVersion);
   if (init.childHasUndos !== undefined && init.childHasUndos) putBool(w, 344, init.childHasUndos);
+  if (init.childNotImported !== undefined && init.childNotImported) putBool(w, 352, init.childNotImported);
 }
 
 /** Reads corvo.v1.StepWrite. */

@@ -1,5 +1,6 @@
 // What the next run of a step takes over from a record that a retry or a revision has removed: the generation of a
-// function's key, and the deadline of a wait. A job forgets both when its iteration ends.
+// function's key, and the deadline of a wait. An imported job also has a row without a name, which holds the prefix that
+// its keys had before the export. A job forgets all of this when its iteration ends.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { type StepCarryOver, StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
@@ -13,7 +14,7 @@ import { nameOf, timestampMs, workOfRow } from "./records.js";
 import { type Selection, selectNewKeys } from "./selection.js";
 import { carryOversOf, carryOverTable, keyOf, link, type Run, unlink } from "./tables.js";
 
-type Carried = Pick<StepCarryOver, "generation" | "deadlineMs">;
+type Carried = Pick<StepCarryOver, "generation" | "deadlineMs"> & { keyPrefix?: string };
 
 const record = new StepRecordReader();
 
@@ -37,8 +38,8 @@ export function reviveCarryOvers(
   const { fromStep, fromStart } = options;
   const getsNewKey = selectNewKeys(steps, options);
   for (const bytes of archivedOwnedRecords(carryOverTable, job)) {
-    const { name, generation, deadlineMs } = decode(StepCarryOverSchema, bytes);
-    save(run, name, { generation, deadlineMs: fromStep !== "" || fromStart ? 0 : deadlineMs });
+    const { name, generation, deadlineMs, keyPrefix } = decode(StepCarryOverSchema, bytes);
+    save(run, name, { generation, keyPrefix, deadlineMs: fromStep !== "" || fromStart ? 0 : deadlineMs });
   }
   for (const bytes of steps) {
     const r = record.read(bytes);
@@ -77,10 +78,19 @@ export function clearCarryOvers({ s, journal }: Run): void {
   journal.lastCarryOver = 0;
 }
 
-/** Returns the generations in these stored rows, by the names of their steps. */
-export function generationsIn(rows: Uint8Array[]): Record<string, number> {
-  const renewed = rows.map((bytes) => decode(StepCarryOverSchema, bytes)).filter(({ generation }) => generation > 0);
-  return Object.fromEntries(renewed.map(({ name, generation }) => [name, generation]));
+/** Lets the steps of an imported job keep the keys that they had under the job's old ID. */
+export function keepKeyPrefix(run: Run, keyPrefix: string): void {
+  save(run, "", { generation: 0, deadlineMs: 0, keyPrefix });
+}
+
+/** Returns what these stored rows contribute to the steps' keys: the generations by step name, and an imported job's prefix. */
+export function keyPartsIn(rows: Uint8Array[]): { generations: Record<string, number>; keyPrefix: string } {
+  const all = rows.map((bytes) => decode(StepCarryOverSchema, bytes));
+  const renewed = all.filter(({ generation }) => generation > 0);
+  return {
+    generations: Object.fromEntries(renewed.map(({ name, generation }) => [name, generation])),
+    keyPrefix: all.find(({ name }) => name === "")?.keyPrefix ?? "",
+  };
 }
 
 function find(run: Run, name: string) {
@@ -91,15 +101,15 @@ function load(run: Run, name: string): Carried {
   return find(run, name)?.load() ?? { generation: 0, deadlineMs: 0 };
 }
 
-function save(run: Run, name: string, { generation, deadlineMs }: Carried): void {
+function save(run: Run, name: string, { generation, deadlineMs, keyPrefix }: Carried): void {
   const { s, journal } = run;
   const old = find(run, name);
   if (old !== undefined) {
     journal.lastCarryOver = unlink(s, carryOverTable, journal.lastCarryOver, old);
     old.remove();
   }
-  if (generation === 0 && deadlineMs === 0) return;
-  const row = carryOverTable.add(s, journal.namespace, keyOf(run, name), { name, generation, deadlineMs });
+  if (generation === 0 && deadlineMs === 0 && !keyPrefix) return;
+  const row = carryOverTable.add(s, journal.namespace, keyOf(run, name), { name, generation, deadlineMs, keyPrefix });
   journal.lastCarryOver = link(s, carryOverTable, journal.lastCarryOver, row);
   s.work.archivedBytes += workOfRow;
 }

@@ -51,20 +51,29 @@ import { indexAwaitedSteps } from "./waiting.js";
 const request = new EnqueueRequestReader();
 const document = new JobDocumentReader();
 
+/** No job has this ID. A call that looks for it finds that its child no longer exists. */
+const missingChildId = formatJobId(0, 0);
+
+/** Returns the ID under which a call looks for its child. The old child of an imported call belongs to another job. */
 export function childIdOf(call: Step): string {
-  const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
-  return textOf(buf, childJobIdStart, childJobIdEnd);
+  const { buf, childJobIdStart, childJobIdEnd, childNotImported } = readStep(call);
+  return childNotImported ? missingChildId : textOf(buf, childJobIdStart, childJobIdEnd);
+}
+
+/** Looks up the child of a call, and returns the same as `findJob`. */
+export function findChild({ s, row }: Run, call: Step): number {
+  const id = encodeUtf8(childIdOf(call));
+  return findJob(s, id, 0, id.length, tenantOfJob(s, row));
 }
 
 /** Makes a failed or cancelled call wait for its child again. */
 export function reopenCall(run: Run, call: Step): void {
-  const { s, row, journal } = run;
+  const { s, journal } = run;
   // A replay must not wait for the steps that followed the failure before it delivers the new outcome.
   const inserted = readStep(call).inserted || isFailedUndo(readStep(call));
   if (isNeededByRollback(run, call)) changeStep(run, call, { state: StepState.OPEN });
   else changeStep(run, call, { inserted, childUndoUnfinished: false, ...withoutOutcome });
-  const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
-  call.isDormant = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row)) < 0;
+  call.isDormant = findChild(run, call) < 0;
   call.childSeq = s.foundSeq;
   if (call.isDormant) journal.dormant++;
   else failLaterIfDeadlocked(run, call);

@@ -21,7 +21,7 @@ import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
-import { generationsIn } from "./carry-over.js";
+import { keyPartsIn } from "./carry-over.js";
 import { readStep, valueLength, versionOf } from "./records.js";
 import {
   carryOversOf,
@@ -80,7 +80,7 @@ export function putChanges(s: State, row: number, cursor: string, written: numbe
   const { out } = s;
   const journal = findJournal(s, row);
   const latest = latestPosition(journal);
-  // Only the first page of `ListSteps` has the generations, so a worker must not start without it.
+  // Only the first page of `ListSteps` has the generations and the prefix of the keys, so a worker must not start without it.
   let version = cursor === "" && journal?.lastCarryOver ? undefined : parseCursor(cursor, latest);
   if (version === undefined || latest.version - version > written + pageStepsMax || out.pos >= responseBytesMax)
     return encodeStepUpdateResult(out, { cursor, version, hasMore: version !== latest.version });
@@ -171,8 +171,8 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, 
   }
   const next = formatCursor({ epoch: latest.epoch, version });
   const restarted = from === undefined;
-  const generations = cursor === "" || restarted ? generationsIn(carryOvers()) : {};
-  return { steps, unreadSignals, generations, cursor: next, version, hasMore, restarted, values: values.ranges };
+  const keyParts = keyPartsIn(cursor === "" || restarted ? carryOvers() : []);
+  return { steps, unreadSignals, ...keyParts, cursor: next, version, hasMore, restarted, values: values.ranges };
 }
 
 /** If a field holds a reference, makes it return the value instead, and returns the value's length. */

@@ -6,9 +6,9 @@ import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse, rollbackName, undoSuffix } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import type { RollbackStart } from "../../core/hooks.js";
-import { findJob, isVisible, liveJobRow, notFound, tenantOfJob } from "../../core/resolve.js";
+import { isVisible, liveJobRow, notFound } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
-import { numericKey, textOf } from "../../core/tables/bytes.js";
+import { numericKey } from "../../core/tables/bytes.js";
 import { EventType } from "../../core/tables/event-types.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { resumesAttempt } from "../../core/tables/queues.js";
@@ -16,7 +16,7 @@ import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { alignChildLater, hasCallerWithUndo } from "./calls.js";
 import { allSteps, endsWithChild, findCancellation } from "./cancellation.js";
-import { childIdOf, reopenCall, requestContinuation } from "./continuation.js";
+import { childIdOf, findChild, reopenCall, requestContinuation } from "./continuation.js";
 import { chargeExecution } from "./costs.js";
 import { awaitSteps, finishStep, resumeOrWait } from "./finish.js";
 import { addStep, changeStep, findStep, hasUndo, nameOf, readStep } from "./records.js";
@@ -30,10 +30,7 @@ export function declareUndo(run: Run, name: string, undoKey: string): void {
   if (step === undefined) return;
   const r = readStep(step);
   const mayHaveRun = step.begunFence > 0 || r.failures > 0 || r.state === StepState.COMPLETED || isWithdrawn(r);
-  // An import changes the key with which an unfinished function runs again.
-  const hasNewKey =
-    step.isOpen && step.kind === StepKind.RUN && textOf(r.buf, r.undoKeyStart, r.undoKeyEnd) !== undoKey;
-  if ((r.undoVersion > 0 && !hasNewKey) || !(step.kind === StepKind.RUN ? mayHaveRun : hasChild(r))) return;
+  if (r.undoVersion > 0 || !(step.kind === StepKind.RUN ? mayHaveRun : hasChild(r))) return;
   changeStep(run, step, { undoKey, undoVersion: run.journal.version + 1 });
 }
 
@@ -72,8 +69,7 @@ function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
   const { s, row } = run;
   return allSteps(run).filter((step) => {
     if (!mayHaveUnfinishedChild(step)) return false;
-    const { buf, childJobIdStart, childJobIdEnd } = readStep(step);
-    const childRow = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row));
+    const childRow = findChild(run, step);
     // A child that is deleted together with its parent can no longer be asked.
     if (childRow < 0 && (step.isOpen || childRow === notFound) && !isVisible(s, row)) return orChildren;
     // A child whose queue has just been cleared is no longer found by its ID, but has yet to report its deletion.
@@ -88,8 +84,7 @@ export function mayLeaveUndos(run: Run): boolean {
   const runs = new Map([[run.row, run]]);
   for (const one of runs.values())
     for (const call of stepsOf(run.s, one.journal).filter(mayHaveUnfinishedChild)) {
-      const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
-      const row = findJob(run.s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(run.s, run.row));
+      const row = findChild(run, call);
       const child = row < 0 ? undefined : findRun(run.s, row);
       if (child?.journal.hadUndo) return true;
       if (child !== undefined) runs.set(row, child);

@@ -2,6 +2,9 @@
 //
 // A parent is imported before its children, which need its new ID. Its open calls are dormant until their children arrive,
 // and a hold keeps it from running until then. If the import stops halfway, the hold stays and says so.
+//
+// The keys of a job's steps start with its ID and its iteration, and an import changes both. The workflow therefore carries
+// that prefix, so that another service recognizes a step that runs again.
 
 import { create } from "@bufbuild/protobuf";
 import { type ExportedWorkflow, ExportedWorkflowSchema } from "@corvo/gen/corvo/internal/v1/export_pb.js";
@@ -12,7 +15,6 @@ import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   checkJson,
   commandFlags,
-  formatJobId,
   limits,
   quoted,
   type Refusal,
@@ -38,7 +40,7 @@ import { addHold, continueAfterHold, holdsOf, newHoldId, removeHold } from "../.
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { appendQuestion } from "../output/entries.js";
 import { countOpenChildren } from "./cancellation.js";
-import { childIdOf } from "./continuation.js";
+import { keepKeyPrefix } from "./carry-over.js";
 import { isAwaited, resumeOrWait } from "./finish.js";
 import { listenAgain } from "./listeners.js";
 import { resolveLazily } from "./read.js";
@@ -75,7 +77,13 @@ export function exportWorkflow(
   const run = findRun(s, row);
   const steps = stepsOf(s, run?.journal);
   const totals = totalsOf(s, row);
-  const { buf, parentStepStart, parentStepEnd, detached, approvals, coveredByApproval } = readDocument(s, row);
+  const { buf, parentStepStart, parentStepEnd, detached, approvals, coveredByApproval, iteration } = readDocument(
+    s,
+    row,
+  );
+  const carryOvers = carryOversOf(s, run?.journal).map((one) => one.load());
+  // A job that cannot have used a key needs no prefix, which would make its worker treat it as a job with steps.
+  const ownPrefix = run === undefined || s.jobs.fence(row) === 0 ? "" : `${s.jobId(row)}/${iteration || 1}`;
   const workflow = create(ExportedWorkflowSchema, {
     parentStep: textOf(buf, parentStepStart, parentStepEnd),
     detached: detached !== 0,
@@ -84,7 +92,8 @@ export function exportWorkflow(
     descendantHasApproval: totals?.hasApproval,
     descendantHasIntervention: totals?.hasIntervention,
     steps: steps.map((step) => step.load()),
-    carryOvers: carryOversOf(s, run?.journal).map((one) => one.load()),
+    carryOvers: carryOvers.filter(({ name }) => name !== ""),
+    keyPrefix: carryOvers.find(({ name }) => name === "")?.keyPrefix ?? ownPrefix,
     unreadSignals: signalsOf(s, run?.journal).map((one) => one.load()),
     awaitedSteps: steps.filter((step) => isAwaited(run!, step)).map((step) => nameOf(readStep(step))),
     awaitedCount: s.jobs.hasFlag(row, suspendedFlag) ? run!.journal.needed : 0,
@@ -99,8 +108,7 @@ export function exportWorkflow(
 
 const record = new StepRecordReader();
 const request = new EnqueueRequestReader();
-/** No job has this ID. A call that has it finds that its child no longer exists. */
-const missingChildId = formatJobId(0, 0);
+const keyPrefixPattern = /^(job_[0-9a-f]{26}\/[1-9]\d{0,9})?$/;
 const versionMax = 2 ** 30;
 const incomplete =
   "the import has not added all of the job's children. If it has stopped, delete the job and import it again";
@@ -128,6 +136,7 @@ function problemOf(workflow: ExportedWorkflow): string | undefined {
     return "it has too many records";
   if (!areNames(steps.map(({ name }) => name)) || !areNames(carryOvers.map(({ name }) => name)))
     return "a step's name is missing, too long or used twice";
+  if (!keyPrefixPattern.test(workflow.keyPrefix)) return "the prefix of its keys is invalid";
   let version = 0;
   for (const step of steps) {
     const before = version;
@@ -164,6 +173,7 @@ function isWellFormed(step: StepRecord): boolean {
   if (!isOpen(step)) return resultJson === "" || isJson(resultJson);
   if (resultJson !== "" || step.finishedVersion + step.handledVersion > 0) return false;
   if ((kind === StepKind.QUESTION) !== (question !== "")) return false;
+  if (kind === StepKind.CALL && step.childJobId === "") return false;
   return kind === StepKind.RUN || kind === StepKind.CALL
     ? signals.length + steps.length === 0
     : msOf(step.deadline) > 0;
@@ -209,6 +219,7 @@ function restoreWorkflow(s: State, row: number, workflow: ExportedWorkflow): voi
     const added = carryOverTable.add(s, journal.namespace, keyOf(run, carried.name), carried);
     journal.lastCarryOver = link(s, carryOverTable, journal.lastCarryOver, added);
   }
+  keepKeyPrefix(run, workflow.keyPrefix);
   for (const { name, valueJson, sentAt } of workflow.unreadSignals)
     addSignal(run, name, storeValue(s, row, encodeUtf8(valueJson)), msOf(sentAt));
   if (awaitedCount > 0) {
@@ -233,7 +244,7 @@ function restoreStep(run: Run, given: StepRecord): void {
     reservedUsd: 0,
     holdId: asks ? newHoldId(s, row) : given.holdId,
     // A call that continues must not find its old child, which may still exist on this server.
-    childJobId: kind === StepKind.CALL && given.state !== StepState.COMPLETED ? missingChildId : given.childJobId,
+    childNotImported: given.childJobId !== "" && given.state !== StepState.COMPLETED,
   });
   const result = storeValue(s, row, encodeUtf8(given.resultJson));
   journal.version = versionAfter(journal.version, given);
@@ -270,8 +281,8 @@ function joinParent(s: State, row: number, name: string): void {
   const parent = findJob(s, buf, parentIdStart, parentIdEnd);
   const run = parent < 0 ? undefined : findRun(s, parent);
   const call = findStep(run, name);
-  if (run === undefined || !call?.isDormant || childIdOf(call) !== missingChildId) return;
-  changeStep(run, call, { childJobId: s.jobId(row) });
+  if (run === undefined || !call?.isDormant || !readStep(call).childNotImported) return;
+  changeStep(run, call, { childJobId: s.jobId(row), childNotImported: false });
   call.childSeq = s.jobs.seq(row);
   endDormancy(run, call);
   const hold = holdsOf(s, parent).find(({ reason }) => reason === incomplete);

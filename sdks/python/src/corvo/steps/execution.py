@@ -152,8 +152,10 @@ class Execution:
 
     def key_of(self, name: str) -> str:
         """Returns the idempotency key of a step."""
-        generation = self._journal.records.generations.get(name, 0)
-        return f"{self._job.job_id}/{self._job.agent.iteration or 1}{f'.{generation}' if generation else ''}/{name}"
+        records = self._journal.records
+        prefix = records.key_prefix or f"{self._job.job_id}/{self._job.agent.iteration or 1}"
+        generation = records.generations.get(name, 0)
+        return f"{prefix}.{generation}/{name}" if generation else f"{prefix}/{name}"
 
     def has_step(self, name: str) -> bool:
         """Whether the job has a record of a step."""

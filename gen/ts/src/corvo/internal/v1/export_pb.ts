@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/export.proto.
  */
 export const file_corvo_internal_v1_export: GenFile = /*@__PURE__*/
-  fileDesc("Ch5jb3J2by9pbnRlcm5hbC92MS9leHBvcnQucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIoMDChBFeHBvcnRlZFdvcmtmbG93EiMKBXN0ZXBzGAEgAygLMhQuY29ydm8udjEuU3RlcFJlY29yZBI1CgtjYXJyeV9vdmVycxgCIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlN0ZXBDYXJyeU92ZXISLgoOdW5yZWFkX3NpZ25hbHMYAyADKAsyFi5jb3J2by52MS5VbnJlYWRTaWduYWwSFQoNYXdhaXRlZF9zdGVwcxgEIAMoCRIVCg1hd2FpdGVkX2NvdW50GAUgASgNEhgKEGlzX2JldHdlZW5fc3RlcHMYBiABKAgSEwoLcGFyZW50X3N0ZXAYByABKAkSEAoIZGV0YWNoZWQYCCABKAgSEQoJYXBwcm92YWxzGAkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYCiABKAgSHwoXZGVzY2VuZGFudF9oYXNfYXBwcm92YWwYCyABKAgSIwobZGVzY2VuZGFudF9oYXNfaW50ZXJ2ZW50aW9uGAwgASgIQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_internal_v1_job, file_corvo_v1_step]);
+  fileDesc("Ch5jb3J2by9pbnRlcm5hbC92MS9leHBvcnQucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIpcDChBFeHBvcnRlZFdvcmtmbG93EiMKBXN0ZXBzGAEgAygLMhQuY29ydm8udjEuU3RlcFJlY29yZBI1CgtjYXJyeV9vdmVycxgCIAMoCzIgLmNvcnZvLmludGVybmFsLnYxLlN0ZXBDYXJyeU92ZXISLgoOdW5yZWFkX3NpZ25hbHMYAyADKAsyFi5jb3J2by52MS5VbnJlYWRTaWduYWwSFQoNYXdhaXRlZF9zdGVwcxgEIAMoCRIVCg1hd2FpdGVkX2NvdW50GAUgASgNEhgKEGlzX2JldHdlZW5fc3RlcHMYBiABKAgSEwoLcGFyZW50X3N0ZXAYByABKAkSEAoIZGV0YWNoZWQYCCABKAgSEQoJYXBwcm92YWxzGAkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYCiABKAgSHwoXZGVzY2VuZGFudF9oYXNfYXBwcm92YWwYCyABKAgSIwobZGVzY2VuZGFudF9oYXNfaW50ZXJ2ZW50aW9uGAwgASgIEhIKCmtleV9wcmVmaXgYDSABKAlCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_internal_v1_job, file_corvo_v1_step]);
 
 /**
  * What an unfinished job needs in order to continue its workflow on another server. Records are copied as a whole, so a
@@ -108,6 +108,14 @@ export type ExportedWorkflow = Message<"corvo.internal.v1.ExportedWorkflow"> & {
    * @generated from field: bool descendant_has_intervention = 12;
    */
   descendantHasIntervention: boolean;
+
+  /**
+   * What the keys of the job's steps start with: the job's ID and its iteration before its first export, as in
+   * `job_ID/1`. It is empty if the job has not used any key yet.
+   *
+   * @generated from field: string key_prefix = 13;
+   */
+  keyPrefix: string;
 };
 
 /**
