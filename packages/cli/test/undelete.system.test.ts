@@ -155,7 +155,11 @@ test("a backup file brings unfinished jobs back held, and only to its own cluste
   await rest.post("jobs/bulk", { action: "delete", job_ids: [dead, waiting] });
 
   expect(await undelete(other, `${file} --yes`, around)).toMatchObject({
-    err: expect.stringContaining("--cluster-id"),
+    err: expect.stringContaining(`belongs to cluster`),
+  });
+  const { cluster_id } = (await rest.post("admin/missing-jobs", {})).json;
+  expect(await undelete(other, `${file} --yes --cluster-id ${cluster_id}`, around)).toMatchObject({
+    err: expect.stringContaining(`was not restored from cluster ${cluster_id}`),
   });
   const { out, err } = await undelete(live, `${file} --yes`, around);
 

@@ -293,13 +293,13 @@ export class Engine extends Reads {
   /**
    * Call this once after restoring a backup, before the node serves requests. It forgets the original cluster's nodes,
    * and makes fencing tokens continue above `fenceFloor` (see `fenceFloorAt`), because workers may still hold tokens
-   * that were issued after the backup.
+   * that were issued after the backup. `clusterId` is the ID of the cluster that wrote the backup.
    */
-  restoredFromBackup(fenceFloor: number): void {
+  restoredFromBackup(fenceFloor: number, clusterId: string): void {
     const s = this.state;
     s.lastFence = fenceAfter(s.lastFence, fenceFloor);
     forgetNodes(s);
-    s.hooks.restoredFromBackup.each(always, s);
+    s.hooks.restoredFromBackup.each(always, s, clusterId);
     s.hash.mix(Hashed.restored, s.lastFence, s.lastSeq);
     s.hash.keep(s.appliedIndex);
   }

@@ -159,6 +159,27 @@ test("an undeleted job takes its keys again, unless another job holds its idempo
   expect([find("unique:q=u"), add(once)]).toEqual([id, id]);
 });
 
+test("an undeleted finished job holds its keys for the rest of their periods, and is then found by them", () => {
+  const copies = new JobCopies(bench);
+  const unique = { uniqueKey: "u", uniquePeriod: 2 * 86_400 };
+  const id = add({ ...once, ...unique });
+  complete();
+  passDays(0.5);
+  act(Verb.DELETE, "idempotency:k");
+  copies.undelete([id]);
+  expect([add(once), add(unique)]).toEqual([id, id]);
+  passDays(0.6);
+  act(Verb.DELETE, id);
+  copies.undelete([id]);
+  expect([find("idempotency:k"), add(unique)]).toEqual([id, id]);
+  expect(add(once)).not.toBe(id);
+  passDays(1);
+  act(Verb.DELETE, id);
+  copies.undelete([id]);
+  expect(find("unique:q=u")).toBe(id);
+  expect(add(unique)).not.toBe(id);
+});
+
 test("only the latest 50,000 free keys are remembered, also by a node that starts from a snapshot", async () => {
   const keys = Array.from({ length: 50_300 }, (_, i) => `${i}`);
   bench.applyAll(keys.flatMap((uniqueKey) => [enqueue({ uniqueKey }), onJob(Verb.CANCEL, `unique:q=${uniqueKey}`)]));

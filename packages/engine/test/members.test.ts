@@ -60,7 +60,7 @@ test("a state that is restored from a backup belongs to another cluster, without
   const { bench, set, remove, list } = memberBench();
   for (const id of [1, 2, 3]) set(id);
   remove(2);
-  bench.engine.restoredFromBackup(1000);
+  bench.engine.restoredFromBackup(1000, "old");
   expect(list()).toEqual([]);
   expect(set(2)).toBeUndefined();
 });

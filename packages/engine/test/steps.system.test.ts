@@ -244,7 +244,7 @@ test.each([[[]], [["run:a:1"]]])(
     const { cursor } = bench.write(job, ["run:b:1"]);
     expect(listSteps(bench, job.jobId, cursor)).toMatchObject({ restarted: false, steps: [] });
     bench.engine = backup;
-    backup.restoredFromBackup(1000);
+    backup.restoredFromBackup(1000, "old");
     bench.write(job, ["run:b:2"]);
     expect(listSteps(bench, job.jobId, cursor)?.restarted).toBe(true);
   },

@@ -291,7 +291,7 @@ export async function restoreBackup(
     if (backup.holdings !== undefined) engine.reconcile(backup.holdings);
     archive.skipTo(engine.archiveEnd);
     await archive.sync();
-    await writeRestored(engine, storage, fenceFloor);
+    await writeRestored(engine, storage, fenceFloor, found.meta.clusterId);
   } finally {
     await storage.close();
   }
@@ -368,7 +368,7 @@ export async function divideBackup(
       await archive.sync();
       // Check the shard now, because no later backup of an inconsistent shard could be restored.
       part.examine(backup.onInconsistent ?? rejectDivision);
-      await writeRestored(part, storage, fenceFloor);
+      await writeRestored(part, storage, fenceFloor, found.meta.clusterId);
     } finally {
       await storage.close();
     }
@@ -409,8 +409,8 @@ async function* chunksOfCut(engine: Engine): AsyncIterable<Uint8Array> {
 }
 
 /** Writes the state from which the restored server starts. */
-async function writeRestored(engine: Engine, storage: Storage, fenceFloor: number): Promise<void> {
-  engine.restoredFromBackup(fenceFloor);
+async function writeRestored(engine: Engine, storage: Storage, fenceFloor: number, clusterId: string): Promise<void> {
+  engine.restoredFromBackup(fenceFloor, clusterId);
   const cut = engine.cut();
   const writer = await storage.snapshots.create({
     index: engine.appliedIndex,

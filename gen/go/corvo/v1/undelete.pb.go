@@ -165,6 +165,8 @@ type FindMissingJobsResponse struct {
 	ClusterId string `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The index of the latest log entry of each shard. A continuous backup is up to date once it has these entries.
 	ShardLogIndexes []uint64 `protobuf:"varint,4,rep,packed,name=shard_log_indexes,json=shardLogIndexes,proto3" json:"shard_log_indexes,omitempty"`
+	// The IDs of the clusters from which this server was restored, directly or in several steps, oldest first.
+	FormerClusterIds []string `protobuf:"bytes,5,rep,name=former_cluster_ids,json=formerClusterIds,proto3" json:"former_cluster_ids,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -225,6 +227,13 @@ func (x *FindMissingJobsResponse) GetClusterId() string {
 func (x *FindMissingJobsResponse) GetShardLogIndexes() []uint64 {
 	if x != nil {
 		return x.ShardLogIndexes
+	}
+	return nil
+}
+
+func (x *FindMissingJobsResponse) GetFormerClusterIds() []string {
+	if x != nil {
+		return x.FormerClusterIds
 	}
 	return nil
 }
@@ -451,13 +460,14 @@ const file_corvo_v1_undelete_proto_rawDesc = "" +
 	"\bended_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\aendedMs\"j\n" +
 	"\x16FindMissingJobsRequest\x122\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.corvo.v1.BackedUpJobB\a\x8a\xb5\x18\x03h\xe8\aR\x04jobs\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd6\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x8c\x02\n" +
 	"\x17FindMissingJobsResponse\x12 \n" +
 	"\amissing\x18\x01 \x03(\rB\x06\x8a\xb5\x18\x02\x18\x01R\amissing\x12 \n" +
 	"\aexpired\x18\x02 \x03(\rB\x06\x8a\xb5\x18\x02\x18\x01R\aexpired\x12%\n" +
 	"\n" +
 	"cluster_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tclusterId\x122\n" +
-	"\x11shard_log_indexes\x18\x04 \x03(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x0fshardLogIndexes\x12\x1c\n" +
+	"\x11shard_log_indexes\x18\x04 \x03(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\x0fshardLogIndexes\x124\n" +
+	"\x12former_cluster_ids\x18\x05 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x10formerClusterIds\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xa5\x01\n" +
 	"\x13UndeleteJobsRequest\x12\x1f\n" +
 	"\x06copies\x18\x01 \x03(\fB\a\x8a\xb5\x18\x03h\xe8\aR\x06copies\x12\x1f\n" +

@@ -35,13 +35,15 @@ class FindMissingJobsResponse(_message.Message):
     EXPIRED_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     SHARD_LOG_INDEXES_FIELD_NUMBER: _ClassVar[int]
+    FORMER_CLUSTER_IDS_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     missing: _containers.RepeatedScalarFieldContainer[int]
     expired: _containers.RepeatedScalarFieldContainer[int]
     cluster_id: str
     shard_log_indexes: _containers.RepeatedScalarFieldContainer[int]
+    former_cluster_ids: _containers.RepeatedScalarFieldContainer[str]
     log_index: int
-    def __init__(self, missing: _Optional[_Iterable[int]] = ..., expired: _Optional[_Iterable[int]] = ..., cluster_id: _Optional[str] = ..., shard_log_indexes: _Optional[_Iterable[int]] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, missing: _Optional[_Iterable[int]] = ..., expired: _Optional[_Iterable[int]] = ..., cluster_id: _Optional[str] = ..., shard_log_indexes: _Optional[_Iterable[int]] = ..., former_cluster_ids: _Optional[_Iterable[str]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class UndeleteJobsRequest(_message.Message):
     __slots__ = ()

@@ -109,6 +109,7 @@ async function liveServer(session: Session): Promise<LiveServer> {
   const { body } = await client.call("findMissingJobs", {}, to("default"));
   return {
     clusterId: body.cluster_id,
+    formerClusterIds: body.former_cluster_ids,
     shardLogIndexes: body.shard_log_indexes,
     async findMissing(namespace, batch) {
       const jobs = batch.map(({ jobId, queue, state, endedMs }) => ({

@@ -281,8 +281,8 @@ export interface EngineHooks {
   restoreGate(kind: number, saved: readonly number[], s: State, queue: Queue): QueueGate | undefined;
   /** The tables were replaced by a snapshot, or split. Rebuild what is derived from them. */
   restored(s: State): void;
-  /** The state comes from a backup, so clients may have seen changes that it does not have. */
-  restoredFromBackup(s: State): void;
+  /** The state comes from a backup of this cluster, so clients may have seen changes that it does not have. */
+  restoredFromBackup(s: State, clusterId: string): void;
   /** Checks the feature's invariants with `ensure`. Tests and restores call it. */
   check(s: State): void;
 

@@ -27,7 +27,8 @@ export const undeleteService = (deps: ServiceDeps): Handlers<typeof UndeleteServ
       (reads.hasExpired(queue, state, Number(endedMs), deps.nowMs()) ? expired : missing).push(i);
     }
     const shardLogIndexes = deps.shards.map(({ replica }) => BigInt(replica.engine.appliedIndex));
-    return { missing, expired, clusterId: deps.clusterId, shardLogIndexes };
+    const { formerClusterIds } = deps.shards[0].replica.engine;
+    return { missing, expired, clusterId: deps.clusterId, formerClusterIds, shardLogIndexes };
   },
 });
 

@@ -32,6 +32,8 @@ import { ScratchArchive } from "./scratch-archive.js";
  */
 export interface LiveServer {
   clusterId: string;
+  /** The clusters from which the server was restored, oldest first. Only their backups share its history. */
+  formerClusterIds: string[];
   shardLogIndexes: number[];
   findMissing(namespace: string, jobs: CollectedJob[]): Promise<{ missing: number[]; expired: number[] }>;
   sendCopies: SendCopies;
@@ -99,6 +101,12 @@ export class Undelete {
 
   /** Reads a backup file or a continuous backup, and changes nothing. Throws `BackupError` or `BackupDamaged`. */
   static async read(source: string | BucketOptions, options: ReadOptions): Promise<Undelete> {
+    const { live, selection } = options;
+    if (![undefined, live.clusterId, ...live.formerClusterIds].includes(selection.clusterId))
+      throw new BackupError(
+        `this server was not restored from cluster ${selection.clusterId}, so it cannot take that cluster's jobs under their IDs`,
+        "check --server and --cluster-id; to copy jobs from another cluster, export and import them",
+      );
     const { default: Sqlite } = await import("better-sqlite3");
     // A database without a name is a temporary file, which is gone when the process ends.
     const undelete = new Undelete(new Sqlite("").exec("BEGIN"), options);
@@ -157,17 +165,21 @@ export class Undelete {
   private async readFile(file: BackupFile): Promise<void> {
     const parts = await partsOfBackup(file);
     const { clusterId } = await openBackup(parts[0]);
-    if (clusterId !== this.clusterId) throw this.otherCluster(clusterId);
+    if (clusterId !== this.clusterId) throw this.otherCluster([clusterId]);
     for (const [shard, part] of parts.entries()) {
       await this.readShard(part, shard, parts.length);
       this.reportReading((shard + 1) / parts.length);
     }
   }
 
-  private otherCluster(id: string): BackupError {
+  /** `ids` are the clusters that have written to the backup, oldest first. */
+  private otherCluster(ids: string[]): BackupError {
+    const former = ids.findLast((id) => this.options.live.formerClusterIds.includes(id));
     return new BackupError(
-      `the backup belongs to cluster ${id}, not to ${this.clusterId}`,
-      `check --server and the backup; if this server was restored from that cluster, add --cluster-id ${id}`,
+      `the backup belongs to cluster ${former ?? ids.at(-1)}, not to ${this.clusterId}`,
+      former === undefined
+        ? "check --server and the backup"
+        : `this server was restored from that cluster; to use its backup, add --cluster-id ${former}`,
     );
   }
 
@@ -208,7 +220,7 @@ export class Undelete {
     const all = await readTimelines(bucket);
     if (all.length === 0) throw noBackup(bucket);
     const timeline = all.find(({ claim }) => claim.clusterId === this.clusterId);
-    if (timeline === undefined) throw this.otherCluster(all.at(-1)!.claim.clusterId);
+    if (timeline === undefined) throw this.otherCluster(all.map(({ claim }) => claim.clusterId));
     if (selection.deleted !== undefined && this.clusterId === live.clusterId) {
       const untilMs = systemClock.monotonicMs() + uploadWaitMs;
       for (const [shard, history] of timeline.shards.entries())
@@ -229,7 +241,7 @@ export class Undelete {
     const bases = await history.bases();
     const base = bases.findLast(({ timeMs }) => timeMs < sinceMs) ?? bases.at(0);
     if (base === undefined || base.timeMs < sinceMs) return base?.index;
-    const former = claim.formerClusterIds.at(-1);
+    const former = claim.formerClusterIds.findLast((id) => this.options.live.formerClusterIds.includes(id));
     const advice = former ? `; for those before the server's last restore, add --cluster-id ${former}` : "";
     this.warnings.add(`the backup begins at ${isoTime(base.timeMs)}, so it shows no earlier deletions${advice}`);
     return base.index;

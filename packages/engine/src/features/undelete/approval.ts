@@ -10,6 +10,7 @@ import { findJob, findQueue, notFound, tenantOfJob } from "../../core/resolve.js
 import type { State } from "../../core/state.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { dropEndedDependencies, unmetDependencyIds } from "../dependencies/index.js";
+import { setMayHaveRun } from "../unique-keys/idempotency.js";
 import { holderOfKey, releaseUniqueKey, takeUniqueKey, uniqueKey } from "../unique-keys/index.js";
 import { holdFor } from "./holds.js";
 import { adoptChildrenLater } from "./workflows.js";
@@ -18,7 +19,9 @@ export const undeleteHoldRules: HoldRules = {
   kind: HoldKind.UNDELETED,
   needsDecision: true,
   added(s, row, { undeleteCause: cause }) {
-    if (cause === UndeleteCause.OUTDATED) releaseUniqueKey(s, row);
+    if (cause !== UndeleteCause.OUTDATED) return;
+    releaseUniqueKey(s, row);
+    setMayHaveRun(s, row, s.readRequest(row, new EnqueueRequestReader()), true);
   },
   admitRelease(s, row, { undeleteCause: cause }) {
     const { holder } = keyOf(s, row);
@@ -44,6 +47,7 @@ function keyOf(s: State, row: number) {
 function acceptOutdated(s: State, row: number): void {
   const { jobs } = s;
   const { request, queue, holder } = keyOf(s, row);
+  setMayHaveRun(s, row, request, false);
   if (queue !== undefined && holder === undefined) takeUniqueKey(s, row, queue, request);
   if (jobs.expireMs(row) < 0 && jobs.startedMs(row) === 0) {
     const current = leave(s, row);

@@ -7,7 +7,9 @@ import { UndeleteJobsRequestSchema, UndeleteService } from "@corvo/gen/corvo/v1/
 import { command, defineFeature } from "../../core/feature.js";
 import { findQueueByFullName, isVisible, recordState } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
+import { defineTable } from "../../core/table.js";
 import { decode } from "../../core/tables/bytes.js";
+import { noNamespace } from "../../core/tables/entities.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { finishedSeqs } from "../dependencies/lookups.js";
 import { usesSteps } from "../steps/tables.js";
@@ -16,8 +18,11 @@ import { idsToLookUp, offerFinished, offerUnfinished, readCopy } from "./copies.
 import { hasExpired, latestUndelete, undeleteJobs } from "./restore.js";
 import { findMissingChildren, holdStoppedChild, missingChildren } from "./workflows.js";
 
+/** The keys are the IDs of the clusters from which this server was restored, directly or in several steps. */
+const formerClusters = defineTable({ kind: 39, owner: "server", administrative: true });
+
 export const undelete = defineFeature({
-  tables: [latestUndelete, missingChildren],
+  tables: [latestUndelete, missingChildren, formerClusters],
   watchedFlags: [usesSteps],
   holds: [undeleteHoldRules],
   commands: [command(UndeleteService.method.undeleteJobs, undeleteJobs)],
@@ -39,7 +44,11 @@ export const undelete = defineFeature({
       }
     },
   },
+  properties: { formerClusterIds: (s): string[] => Array.from(formerClusters.rows(s), ({ key }) => key) },
   hooks: {
+    restoredFromBackup(s, clusterId) {
+      if (s.placement.shard === 0) formerClusters.findOrAdd(s, noNamespace, clusterId);
+    },
     deleting(s, rows) {
       if (s.options.collector !== undefined) for (const row of rows) offerUnfinished(s, row);
     },

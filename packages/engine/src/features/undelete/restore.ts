@@ -49,6 +49,7 @@ import { hasOutput } from "../output/entries.js";
 import { isSupersededRun } from "../schedules/schedule.js";
 import { inSequence, memberOf, returnToPosition } from "../sequences/members.js";
 import { findJournal, usesSteps } from "../steps/tables.js";
+import { returnKeys } from "../unique-keys/index.js";
 import { type Copy, idsToLookUp, readCopy, restrictionsOf } from "./copies.js";
 import { holdFor, releasedJobs, withOutdatedHold } from "./holds.js";
 import { countReturnedChild, rejoinWorkflow, restoreWorkflow } from "./workflows.js";
@@ -60,6 +61,8 @@ export const latestUndelete = defineTable({ kind: 62, owner: "namespace", number
 const copiedFlags = resumesAttempt | suspendedFlag | cancellingFlag | usesSteps | hasOutput | reservesFirst;
 
 const writtenOff = perCommand(writtenOffJobs);
+
+const takenKeyNote = "Another job has taken one of the job's keys, and may repeat its work. Check that job.";
 
 interface Outcome {
   jobId: string;
@@ -135,9 +138,10 @@ function undeleteJob(s: State, copy: Copy, isOutdated: boolean): Outcome {
     const record = isOutdated && state !== JobState.completed ? withOutdatedHold(job) : copy.record;
     markAsCurrent(s, seq, queue, state, s.archive.append(seq, record, job.endedMs, queue, state, values));
     s.endedNow!.set(seq, { state, createdMs, namespace: queue.namespace });
+    const notes = returnKeys(s, job, queue, isOutdated) ? [] : [takenKeyNote];
     if (state === JobState.completed) releaseDependents(s, jobId);
     countReturnedChild(s, job, queue);
-    return { jobId, state: jobStateNames[state], notes: [] };
+    return { jobId, state: jobStateNames[state], notes };
   }
   addUnfinished(s, copy, queue, isOutdated);
   runDeferred(s); // This can cancel a child whose parent is being cancelled.

@@ -6,7 +6,6 @@
 // see the keys that were taken outside its scope either.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { type Hold, UndeleteCause } from "@corvo/gen/corvo/v1/hold_pb.js";
 import type { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { formatJobId, quoted, type Refusal, refuse } from "@corvo/protocol";
 import { jobFlag } from "../../core/feature.js";
@@ -14,6 +13,7 @@ import type { JobRef } from "../../core/hooks.js";
 import { isVisible, liveJobRow, tenantOfQueue } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
+import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { type Tenant, tenantOf, unknownNamespace, writtenNameFor } from "../../core/tenant.js";
 import { dayMs, locks, Mark, separator } from "./locks.js";
@@ -21,6 +21,8 @@ import { dayMs, locks, Mark, separator } from "./locks.js";
 /** Marks a job whose key applies only to its queue. The flag is archived with the job, so a retry takes the key in the same way. */
 export const hasKeyInQueue = jobFlag(29);
 export const hasIdempotencyKey = jobFlag(30);
+/** With either of these marks, a key outlives the deletion of a job that does not look as if it has started. */
+const countsAsStarted = Mark.started | Mark.mayHaveRun;
 
 /** Returns the job that holds the key of an enqueue request. */
 export function findOriginal(s: State, r: EnqueueRequestReader): JobRef | undefined {
@@ -52,7 +54,9 @@ export function isHeld(s: State, lock: number): boolean {
   const row = table.has(lock, Mark.followsJob) ? liveJobRow(s, table.seq(lock)) : -1;
   if (row === -1) return isInFirstDay(s, lock);
   // The job of a cleared queue counts as deleted, although its row is freed later.
-  return isVisible(s, row) || ((s.jobs.startedMs(row) !== 0 || table.has(lock, Mark.started)) && isInFirstDay(s, lock));
+  return (
+    isVisible(s, row) || ((s.jobs.startedMs(row) !== 0 || table.has(lock, countsAsStarted)) && isInFirstDay(s, lock))
+  );
 }
 
 /** Gives a request's key to a job. Pass `row` if the request has created that job. */
@@ -73,17 +77,53 @@ export function takenKeyRefusal(
   queue: Queue,
 ) {
   if ((job.jobFlags & hasIdempotencyKey) === 0) return undefined;
-  const table = locks.of(s);
-  const applies = (lock: number): boolean =>
-    table.queueName(lock) === queue.ownName ||
-    (table.has(lock, Mark.allQueues) && (job.jobFlags & hasKeyInQueue) === 0);
-  const others = locksOf(s, queue.namespace, keyOf(r)).filter((lock) => table.seq(lock) !== job.seq);
-  if (!others.some((lock) => isHeld(s, lock) && applies(lock))) return undefined;
+  if (!rivalLocks(s, job, r, queue).some((lock) => isHeld(s, lock))) return undefined;
   const message = `Job "${formatJobId(job.createdMs, job.seq)}" cannot be ${action}, because another job now holds its idempotency key ${quoted(textOf(keyOf(r)))}. Wait until the key is released, or delete that job by its key.`;
   return refuse("ALREADY_EXISTS", message);
 }
 
-/** A job that is retried or undeleted takes its key like a new job, so the day starts again. */
+/** Returns the locks of other jobs that have the key of this job, and that compete with its own lock. */
+function rivalLocks(s: State, job: ArchivedJobReader, r: EnqueueRequestReader, queue: Queue): number[] {
+  const table = locks.of(s);
+  const applies = (lock: number): boolean =>
+    table.queueName(lock) === queue.ownName ||
+    (table.has(lock, Mark.allQueues) && (job.jobFlags & hasKeyInQueue) === 0);
+  return locksOf(s, queue.namespace, keyOf(r)).filter((lock) => table.seq(lock) !== job.seq && applies(lock));
+}
+
+/**
+ * Gives an undeleted finished job its key for the rest of its day, after which the key still identifies the job. Returns false if
+ * the key should block duplicates, but another job holds it now.
+ */
+export function returnIdempotencyKey(
+  s: State,
+  job: ArchivedJobReader,
+  r: EnqueueRequestReader,
+  queue: Queue,
+  mayHaveRun: boolean,
+): boolean {
+  if ((job.jobFlags & hasIdempotencyKey) === 0) return true;
+  const table = locks.of(s);
+  const own = ownLock(s, job.seq, r, queue);
+  // A key that has outlived the deletion knows whether a retry has started its day again.
+  const hasSurvived = own !== undefined && isInFirstDay(s, own);
+  const untilMs = hasSurvived ? table.untilMs(own) : job.createdMs + dayMs;
+  const isOver = untilMs <= s.logTimeMs;
+  const keepsKey = (lock: number): boolean => isHeld(s, lock) || (isOver && table.seq(lock) > job.seq);
+  if (!hasSurvived && rivalLocks(s, job, r, queue).some(keepsKey)) return isOver;
+  const marks =
+    Mark.followsJob |
+    (job.jobFlags & hasKeyInQueue ? 0 : Mark.allQueues) |
+    (job.state === JobState.completed ? 0 : Mark.failed) |
+    (hasSurvived ? Mark.started : 0) |
+    (mayHaveRun ? Mark.mayHaveRun : 0);
+  const lock = own ?? put(s, job, r, queue, marks);
+  table.keepUntil(lock, untilMs, marks);
+  if (isOver) table.remember(lock, Math.max(untilMs, job.endedMs));
+  return true;
+}
+
+/** A job that is retried, or undeleted as an unfinished job, takes its key like a new job, so the day starts again. */
 export function retakeIdempotencyKey(
   s: State,
   row: number,
@@ -96,10 +136,14 @@ export function retakeIdempotencyKey(
   const table = locks.of(s);
   const marks = Mark.followsJob | (job.jobFlags & hasKeyInQueue ? 0 : Mark.allQueues);
   const lock = ownLock(s, job.seq, r, queue);
-  if (lock === undefined) return put(s, job, r, queue, marks);
+  if (lock === undefined) return void put(s, job, r, queue, marks);
   // A key outlives the deletion of its job only if the job had started.
   const hasStarted = table.has(lock, Mark.started) || !table.has(lock, Mark.followsJob | Mark.remembered);
-  table.keepUntil(lock, s.logTimeMs + dayMs, marks | (hasStarted ? Mark.started : 0));
+  table.keepUntil(
+    lock,
+    s.logTimeMs + dayMs,
+    marks | (hasStarted ? Mark.started : 0) | (table.marks(lock) & Mark.mayHaveRun),
+  );
 }
 
 export function finishIdempotencyKey(s: State, row: number, r: EnqueueRequestReader, hasFailed: boolean): void {
@@ -110,9 +154,13 @@ export function finishIdempotencyKey(s: State, row: number, r: EnqueueRequestRea
   else if (hasFailed) table.update(lock, table.marks(lock) | Mark.failed);
 }
 
-/** Reports whether a job was undeleted from a backup that does not show if it has run, and nobody has approved it since. */
-export function mayHaveRun(holds: readonly Hold[]): boolean {
-  return holds.some(({ undeleteCause }) => undeleteCause === UndeleteCause.OUTDATED);
+/** Says whether an undeleted job may have run since its backup. If so, deleting the job does not release its key. */
+export function setMayHaveRun(s: State, row: number, r: EnqueueRequestReader, mayHaveRun: boolean): void {
+  if (!s.jobs.hasFlag(row, hasIdempotencyKey)) return;
+  const table = locks.of(s);
+  const lock = ownLock(s, s.jobs.seq(row), r, s.queueOfJob(row));
+  if (lock !== undefined)
+    table.update(lock, (table.marks(lock) & ~Mark.mayHaveRun) | (mayHaveRun ? Mark.mayHaveRun : 0));
 }
 
 /** Handles the deletion of a job. If the job has started, its key lasts out its day, because a new job would repeat the work. */
@@ -126,7 +174,7 @@ export function dropIdempotencyKey(
   const table = locks.of(s);
   const lock = ownLock(s, seq, r, queue);
   if (lock === undefined) return;
-  if ((hasStarted || table.has(lock, Mark.started)) && isInFirstDay(s, lock))
+  if ((hasStarted || table.has(lock, countsAsStarted)) && isInFirstDay(s, lock))
     table.update(lock, table.marks(lock) & Mark.allQueues);
   else table.remove(lock);
 }
@@ -139,13 +187,15 @@ export function expireIdempotencyKey(s: State, lock: number): void {
   else table.remember(lock, table.untilMs(lock));
 }
 
-function put(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, marks: number): void {
+function put(s: State, job: JobRef, r: EnqueueRequestReader, queue: Queue, marks: number): number {
   const table = locks.of(s);
   const { namespace } = queue;
   const key = keyOf(r);
   if (marks & Mark.allQueues) for (const lock of locksOf(s, namespace, key)) if (!isHeld(s, lock)) table.remove(lock);
   const text = Buffer.concat([key, separatorBytes, queue.ownBytes]);
-  table.keepUntil(table.put(namespaceScope(namespace), namespace, text, job), s.logTimeMs + dayMs, marks);
+  const lock = table.put(namespaceScope(namespace), namespace, text, job);
+  table.keepUntil(lock, s.logTimeMs + dayMs, marks);
+  return lock;
 }
 
 const separatorBytes = Uint8Array.of(separator);

@@ -5,7 +5,7 @@
 //
 // `idempotency.ts` has the rules for idempotency keys. Both kinds of key can identify a job in a request.
 
-import { type ArchivedJobReader, JobDocumentReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
+import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isRefusal, quoted, type Refusal, refuse } from "@corvo/protocol";
@@ -26,7 +26,6 @@ import { JobState } from "../../core/tables/job-table.js";
 import type { Queue } from "../../core/tables/queues.js";
 import { tenantOf } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
-import { holdsIn, holdsOf } from "../../lifecycle/holds.js";
 import {
   dropIdempotencyKey,
   expireIdempotencyKey,
@@ -36,8 +35,8 @@ import {
   hasKeyInQueue,
   isHeld,
   lockOfIdempotencyKey,
-  mayHaveRun,
   retakeIdempotencyKey,
+  returnIdempotencyKey,
   takeIdempotencyKey,
   takenKeyRefusal,
 } from "./idempotency.js";
@@ -85,7 +84,7 @@ export const uniqueKeys = defineFeature({
     },
     jobEnded(s, row, state) {
       if (s.jobs.hasFlag(row, hasIdempotencyKey)) {
-        const hasStarted = s.jobs.startedMs(row) !== 0 || (state === 0 && mayHaveRun(holdsOf(s, row)));
+        const hasStarted = s.jobs.startedMs(row) !== 0;
         const r = s.readRequest(row, request);
         if (state === 0) dropIdempotencyKey(s, s.jobs.seq(row), r, s.queueOfJob(row), hasStarted);
         else finishIdempotencyKey(s, row, r, state !== JobState.completed);
@@ -94,7 +93,7 @@ export const uniqueKeys = defineFeature({
       const lock = lockOfJob(s, row);
       const { uniquePeriod } = s.readRequest(row, request);
       if (lock === -1 || uniquePeriod <= 0) return;
-      locks.of(s).keepUntil(lock, Math.min(s.logTimeMs + uniquePeriod * 1000, Number.MAX_SAFE_INTEGER));
+      locks.of(s).keepUntil(lock, endOfPeriod(s.logTimeMs, uniquePeriod));
       s.jobs.clearFlag(row, holdsKey);
     },
     jobArchived(s, row, state) {
@@ -120,8 +119,7 @@ export const uniqueKeys = defineFeature({
       const r = request.read(job.buf, job.requestStart, job.requestEnd);
       if (job.jobFlags & hasIdempotencyKey) {
         const last = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!;
-        const holds = holdsIn(new JobDocumentReader().read(job.buf, job.documentStart, job.documentEnd));
-        dropIdempotencyKey(s, job.seq, r, last, job.startedMs !== 0 || r.hasEnding || mayHaveRun(holds));
+        dropIdempotencyKey(s, job.seq, r, last, job.startedMs !== 0 || r.hasEnding);
       }
       const queue = originalQueue(s, job, r);
       const table = locks.of(s);
@@ -207,6 +205,37 @@ export function takeUniqueKey(s: State, row: number, queue: Queue, r: EnqueueReq
   const job = { seq: s.jobs.seq(row), createdMs: s.jobs.createdMs(row) };
   s.jobs.setLock(row, locks.of(s).put(queue.serial, queue.namespace, uniqueKey(r), job));
   s.jobs.setFlag(row, holdsKey);
+}
+
+/**
+ * Gives an undeleted finished job the keys that it would have without its deletion. Returns false if one of them should still
+ * block duplicates, but another job holds it now.
+ */
+export function returnKeys(s: State, job: ArchivedJobReader, queue: Queue, isOutdated: boolean): boolean {
+  const r = request.read(job.buf, job.requestStart, job.requestEnd);
+  const hasUniqueKey = returnUniqueKey(s, job, r);
+  return returnIdempotencyKey(s, job, r, queue, isOutdated) && hasUniqueKey;
+}
+
+function returnUniqueKey(s: State, job: ArchivedJobReader, r: EnqueueRequestReader): boolean {
+  const queue = originalQueue(s, job, r);
+  if (queue === undefined) return true;
+  const table = locks.of(s);
+  const hasCompleted = job.state === JobState.completed;
+  const untilMs = endOfPeriod(job.endedMs, hasCompleted && job.startedMs !== 0 ? Math.max(0, r.uniquePeriod) : 0);
+  const isOver = untilMs <= s.logTimeMs;
+  const holder = holderOfKey(s, queue, uniqueKey(r));
+  if (holder !== undefined) return isOver || holder.seq === job.seq;
+  const remembered = table.find(queue.serial, uniqueKey(r));
+  if (isOver && remembered !== -1 && table.seq(remembered) > job.seq) return true;
+  const lock = table.put(queue.serial, queue.namespace, uniqueKey(r), job);
+  if (isOver) table.remember(lock, untilMs, !hasCompleted);
+  else table.keepUntil(lock, untilMs);
+  return true;
+}
+
+function endOfPeriod(endedMs: number, periodSeconds: number): number {
+  return Math.min(endedMs + periodSeconds * 1000, Number.MAX_SAFE_INTEGER);
 }
 
 function expire(s: State, table: UniqueLocks, lock: number): void {

@@ -43,6 +43,8 @@ export enum Mark {
   allQueues = 16,
   /** The job had started before it was deleted and undeleted. An outdated copy of the job may not show that. */
   started = 32,
+  /** The job was undeleted from a backup that does not show if it has run, and nobody has approved it since. */
+  mayHaveRun = 64,
 }
 
 /** Separates an idempotency key from its queue's name. This byte cannot occur in UTF-8. */
