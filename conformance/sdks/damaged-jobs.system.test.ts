@@ -25,13 +25,15 @@ test("the SDKs get past a damaged job and name it", { timeout: 600_000 }, async 
     const env = { ...process.env, ...environment(), CORVO_SERVER: url };
     return (await promisify(execFile)(program, args, { cwd, env })).stdout.match(/job_\w+/g);
   };
-  const expected = [lost, kept, kept, lost];
+  const expected = [lost, kept, kept, lost, kept, lost];
 
   const ts = snippet(`
 for (const job of await corvo.jobs(["${lost}", "${kept}"], { onDamaged: console.log })) console.log(job.id);
 try {
   for await (const job of corvo.search.jobs({ payloadContains: "order" })) console.log(job.id);
 } catch (error) { console.log(error.message); }
+const found = await corvo.search.fulltext("order");
+console.log(found.results[0].id, found.damagedJobIds);
 `);
   expect(
     await printedIds(`${root}conformance`, process.execPath, "--input-type=module", "-e", typeScriptProgram(ts)),
@@ -43,6 +45,8 @@ for job in await client.jobs(["${lost}", "${kept}"], on_damaged=print): print(jo
 try:
     async for job in client.search.jobs(corvo.admin.JobFilter(payload_contains="order")): print(job.id)
 except corvo.CorvoError as error: print(error)
+found = await client.search.fulltext("order")
+print(found.results[0].id, found.damaged_job_ids)
 `);
   expect(await printedIds(here, `${folder}/bin/python`, "-c", pythonProgram(python))).toEqual(expected);
 
@@ -50,6 +54,8 @@ except corvo.CorvoError as error: print(error)
 jobs, err := client.Jobs(ctx, "${lost}", "${kept}")
 fmt.Println(err, jobs[0].ID)
 for job, err := range admin.New(client).Search.Jobs(ctx, admin.JobFilter{PayloadContains: corvo.Ptr("order")}) { fmt.Println(job.ID, err) }
+found, err := admin.New(client).Search.Fulltext(ctx, "order", admin.FulltextOptions{})
+fmt.Println(found.Results[0].ID, found.DamagedJobIDs, err)
 `);
   writeGoModule(here);
   writeFile(join(here, "main.go"), goProgram(go));

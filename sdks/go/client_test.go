@@ -296,7 +296,11 @@ func TestSchedulesBudgetsWebhooksPolicies(t *testing.T) {
 	if err != nil || hook.Secret == "" {
 		t.Fatal(hook, err)
 	}
-	if hooks, err := admin.New(client).Webhooks.List(ctx); err != nil || len(hooks) != 1 || !hooks[0].Disabled {
+	for _, limit := range []int{7, 0} {
+		_, err = admin.New(client).Webhooks.Set(ctx, "https://example.com/hook", admin.WebhookOptions{ID: &hook.ID, RetryLimit: limit})
+		must(t, err)
+	}
+	if hooks, err := admin.New(client).Webhooks.List(ctx); err != nil || len(hooks) != 1 || !hooks[0].Disabled || hooks[0].RetryLimit != 7 {
 		t.Fatal(hooks, err)
 	}
 	must(t, admin.New(client).Webhooks.Delete(ctx, hook.ID))

@@ -77,10 +77,10 @@ func TestPagesAndFulltext(t *testing.T) {
 
 	for limit, count := range map[int]int{0: 3, 2: 2} {
 		found, err := admin.New(client.AtLeast(last.LogIndex)).Search.Fulltext(ctx, word, admin.FulltextOptions{Limit: limit})
-		if err != nil || len(found) != count {
+		if err != nil || len(found.Results) != count {
 			t.Fatalf("%+v %v", found, err)
 		}
-		if m := found[0]; m.ID != ids[2] || m.Queue != queue || m.State != corvo.StatePending ||
+		if m := found.Results[0]; m.ID != ids[2] || m.Queue != queue || m.State != corvo.StatePending ||
 			string(m.Payload) != `"`+word+` c"` || m.CreatedAt.IsZero() {
 			t.Errorf("%+v", m)
 		}

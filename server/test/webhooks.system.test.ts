@@ -82,7 +82,7 @@ describe("webhooks over REST", () => {
         events: ["completed", "dead"],
         has_secret: true,
         enabled: true,
-        retry_limit: 3,
+        retry_limit: 20,
         created_at: expect.stringMatching(/Z$/),
         delivered: 0,
         pending: 0,
@@ -103,7 +103,7 @@ describe("webhooks over REST", () => {
       events: ["completed", "dead"],
       has_secret: true,
       enabled: true,
-      retry_limit: 3,
+      retry_limit: 20,
     });
     await server.rest.post("webhooks", { id, url: "https://hooks.example/y", remove_secret: true });
     expect(await shown(id)).toMatchObject({ has_secret: false });

@@ -230,7 +230,7 @@ test("an update of a webhook keeps its filters, and only remove_secret turns sig
   const settings = { events: ["dead"], queues: ["mail"], retry_limit: 7 };
   expect((await set({ ...settings, secret: "" })).status).toBe(200);
   await set({ secret: "s" });
-  for (const [field, value] of Object.entries({ secret: "", queues: [] }))
+  for (const [field, value] of Object.entries({ id: "", secret: "", queues: [] }))
     expect(await set({ [field]: value })).toMatchObject({ status: 400, json: { field } });
   expect(await set({ remove_secret: true, generate_secret: true })).toMatchObject(rejection("remove_secret"));
   expect(await shown()).toMatchObject({ ...settings, has_secret: true });

@@ -79,7 +79,7 @@ test("webhook: what is sent is what was asked for", async () => {
   expect(out).toBe("Webhook wh_1 set\nsecret whsec_x (not shown again)\n");
   expect((await corvo("webhook set https://h.example/x --secret a --generate-secret")).code).toBe(2);
   await corvo("webhook set https://h.example/x");
-  expect(JSON.parse(server.seen.at(-1)!.body).retry_limit).toBe(20);
+  expect(JSON.parse(server.seen.at(-1)!.body).retry_limit).toBeUndefined();
   expect((await corvo("webhook set https://h.example/x --retry-limit 0")).code).toBe(2);
   expect((await corvo("webhook redeliver wh_18a3f7c2e41b9a000000000c41 evt_1 evt_2")).out).toBe(
     "Retrying 1 failed delivery\n",

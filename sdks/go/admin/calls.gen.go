@@ -1190,14 +1190,12 @@ type FulltextOptions struct {
 // that have no text index (see `SetTextIndex`).
 //
 // text: The text to search for. The maximum length is 1,000 characters.
-//
-// Result: The matching jobs, newest first.
-func (g *Search) Fulltext(ctx context.Context, text string, o FulltextOptions) ([]TextMatch, error) {
+func (g *Search) Fulltext(ctx context.Context, text string, o FulltextOptions) (TextMatches, error) {
 	check, request := new(convert.Check), new(corvov1.SearchFulltextRequest)
 	request.Q = text
 	request.Limit = convert.DecimalText(check.Limit("limit", o.Limit, 500))
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.search.SearchFulltext, request)
-	return convert.MapList(response.GetResults(), func(item *corvov1.FulltextResult) TextMatch { return decodeTextMatch(item) }), err
+	return decodeTextMatches(response), err
 }
 
 // Preview shows which jobs a bulk action would affect, without changing them. The response includes a token,
@@ -1692,7 +1690,7 @@ func (g *Webhooks) List(ctx context.Context) ([]WebhookInfo, error) {
 // WebhookOptions holds the options of [Webhooks.Set].
 type WebhookOptions struct {
 	// ID is the ID of the webhook to update. If you omit it, Corvo creates a webhook with a generated ID.
-	ID string
+	ID *string
 
 	// Events is the event types to send, such as `completed` or `dead`. The default for a new webhook is `*`, which
 	// means all types. An unknown type is rejected. The list can have at most 64 items.
@@ -1708,8 +1706,8 @@ type WebhookOptions struct {
 	// existing webhook stays as it is.
 	Enabled *bool
 
-	// RetryLimit is the maximum number of delivery attempts per event, at most 100. The default is 20, which takes
-	// about 8 minutes. The default applies to an update too.
+	// RetryLimit is the maximum number of delivery attempts per event. If you omit it, an existing webhook keeps
+	// its limit, and a new webhook gets 20 attempts, which take about 8 minutes. The largest allowed value is 100.
 	RetryLimit int
 
 	// Queues sends only the events from these queues. By default a new webhook receives events from all queues. The
@@ -1739,11 +1737,11 @@ type WebhookOptions struct {
 func (g *Webhooks) Set(ctx context.Context, url string, o WebhookOptions, options ...corvo.CallOption) (SavedWebhook, error) {
 	check, request := new(convert.Check), new(corvov1.SetWebhookRequest)
 	request.Url = url
-	request.Id = o.ID
+	request.Id = convert.NotEmptyText(check, "id", o.ID)
 	request.Events = convert.CheckedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*")
 	request.Secret = o.Secret
 	request.Enabled = o.Enabled
-	request.RetryLimit = check.Int32("retry_limit", convert.OrDefault(o.RetryLimit, 20))
+	request.RetryLimit = check.Int32("retry_limit", o.RetryLimit)
 	request.Queues = convert.NotEmptyList(check, "queues", o.Queues)
 	request.GenerateSecret = o.GenerateSecret
 	request.RemoveSecret = o.RemoveSecret
@@ -3147,6 +3145,16 @@ type JobCount struct {
 
 	// Count is the number of jobs that have this value.
 	Count int64
+}
+
+// TextMatches is the result of `Search.Fulltext`.
+type TextMatches struct {
+	// Results is the matching jobs, newest first.
+	Results []TextMatch
+
+	// DamagedJobIDs is the jobs that were left out although they may match, because their payloads are damaged on
+	// disk. At most 100 are listed.
+	DamagedJobIDs []string
 }
 
 // TextMatch is a job that matches a full-text search.
@@ -4866,6 +4874,15 @@ func decodeJobCount(message *corvov1.JobCount) (value JobCount) {
 	value.By = message.GetBy()
 	value.Value = message.GetValue()
 	value.Count = message.GetCount()
+	return value
+}
+
+func decodeTextMatches(message *corvov1.SearchFulltextResponse) (value TextMatches) {
+	if message == nil {
+		return value
+	}
+	value.Results = convert.MapList(message.GetResults(), func(item *corvov1.FulltextResult) TextMatch { return decodeTextMatch(item) })
+	value.DamagedJobIDs = message.GetDamagedJobIds()
 	return value
 }
 

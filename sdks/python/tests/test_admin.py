@@ -61,9 +61,9 @@ async def test_a_number_that_is_not_set_is_none(client: corvo.Client, queue: str
 async def test_fulltext_and_drain(client: corvo.Client, queue: str) -> None:
     word = queue.replace("-", "")
     added = [await client.enqueue(queue, {"text": f"{word} {bird}"}) for bird in ("owl", "crow")]
-    (found,) = await client.search.fulltext(f"owl {word}")
+    (found,) = (await client.search.fulltext(f"owl {word}")).results
     assert (found.id, found.state, found.payload) == (added[0].id, "pending", {"text": f"{word} owl"})
-    assert [one.id for one in await client.search.fulltext(word, limit=1)] == [added[1].id]
+    assert [one.id for one in (await client.search.fulltext(word, limit=1)).results] == [added[1].id]
     await client.drain_queue(queue)
     assert await client.fetch([queue], wait=0) == []
 

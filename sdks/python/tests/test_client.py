@@ -207,7 +207,10 @@ async def test_budgets_policies_webhooks_keys(client: corvo.Client, queue: str) 
     await client.agents.delete_policy(policy.id)
     webhook = await client.webhooks.set("http://127.0.0.1:1/hook", events=["dead"], generate_secret=True, enabled=False)
     assert webhook.secret
-    assert [one.events for one in await client.webhooks.list() if one.id == webhook.id] == [["dead"]]
+    await client.webhooks.set("http://127.0.0.1:1/hook", id=webhook.id, retry_limit=7)
+    await client.webhooks.set("http://127.0.0.1:1/other", id=webhook.id)
+    (listed,) = (one for one in await client.webhooks.list() if one.id == webhook.id)
+    assert (listed.events, listed.retry_limit) == (["dead"], 7)
     await client.webhooks.delete(webhook.id)
     assert (await client.access.who_am_i()).may("JobService/CancelJob")
 

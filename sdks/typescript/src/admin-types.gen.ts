@@ -111,6 +111,7 @@ export type {
   Stats,
   StatsPoint,
   TextMatch,
+  TextMatches,
   ThroughputMinute,
   UsageGroup,
   UsageOptions,

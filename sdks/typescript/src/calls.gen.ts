@@ -28,9 +28,9 @@ import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { type JobRef, jobRefText } from "./job-ref.js";
 import { jsonText } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatch, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatches, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeServerInfo, decodePreviewRetryResult, decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatch, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeServerInfo, decodePreviewRetryResult, decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatches, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -453,17 +453,15 @@ export class SearchBase {
    * of queues that have no text index (see `setTextIndex`).
    *
    * @param text The text to search for. The maximum length is 1,000 characters.
-   *
-   * @returns The matching jobs, newest first.
    */
-  async fulltext(text: string, options: FulltextOptions = {}): Promise<TextMatch[]> {
+  async fulltext(text: string, options: FulltextOptions = {}): Promise<TextMatches> {
     checkOptions("search.fulltext", options, { ...callOptionNames, limit: true });
     const request = {
       q: convert.checkedType("text", text, "string"),
       limit: options.limit === undefined ? undefined : String(convert.checkedLimit("limit", options.limit, 500)),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(searchPb.SearchService).searchFulltext(request, call));
-    return response.results.map((item) => decodeTextMatch(item));
+    return decodeTextMatches(response);
   }
 
   /**
@@ -1133,11 +1131,11 @@ export class Webhooks {
     checkOptions("webhooks.set", options, { ...changeOptionNames, id: true, events: true, secret: true, enabled: true, retryLimit: true, queues: true, generateSecret: true, removeSecret: true, allQueues: true, allNamespaces: true });
     const request = {
       url: convert.checkedType("url", url, "string"),
-      id: options.id === undefined ? undefined : convert.checkedType("id", options.id, "string"),
+      id: options.id === undefined ? undefined : convert.checkedType("id", convert.notEmpty("id", options.id), "string"),
       events: options.events === undefined ? undefined : convert.checkedList("events", options.events).map((item) => convert.checkedWord("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*"])),
       secret: options.secret === undefined ? undefined : convert.checkedType("secret", options.secret, "string"),
       enabled: options.enabled === undefined ? undefined : convert.checkedType("enabled", options.enabled, "boolean"),
-      retryLimit: convert.checkedInteger("retryLimit", options.retryLimit ?? 20, 0, 100),
+      retryLimit: options.retryLimit === undefined ? undefined : convert.checkedInteger("retryLimit", options.retryLimit, 0, 100),
       queues: options.queues === undefined ? undefined : convert.notEmpty("queues", convert.checkedList("queues", options.queues)).map((item) => convert.checkedType("queues", item, "string")),
       generateSecret: options.generateSecret === undefined ? undefined : convert.checkedType("generateSecret", options.generateSecret, "boolean"),
       removeSecret: options.removeSecret === undefined ? undefined : convert.checkedType("removeSecret", options.removeSecret, "boolean"),

@@ -27,7 +27,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, JobBatch, BatchCounts, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
+import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, JobBatch, BatchCounts, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
   return {
@@ -601,6 +601,13 @@ export function decodeJobCount(message: searchPb.JobCount): JobCount {
     by: message.by,
     value: message.value,
     count: Number(message.count),
+  };
+}
+
+export function decodeTextMatches(message: searchPb.SearchFulltextResponse): TextMatches {
+  return {
+    results: message.results.map((item) => decodeTextMatch(item)),
+    damagedJobIds: message.damagedJobIds.map((item) => item),
   };
 }
 

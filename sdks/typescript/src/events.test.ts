@@ -42,10 +42,14 @@ test("events as a list, webhooks and explain, as a program sees them", async () 
 
   const made = await client.webhooks.set("https://hooks.example/x", { events: ["dead"], generateSecret: true });
   expect(made.secret).toMatch(/^whsec_/);
+  expect(await client.webhooks.list()).toMatchObject([{ retryLimit: 20 }]);
+  await client.webhooks.set("https://hooks.example/x", { id: made.id, retryLimit: 7 });
+  await expect(client.webhooks.set("https://hooks.example/y", { id: "" })).rejects.toThrow(/empty/);
   expect(await client.webhooks.set("https://hooks.example/y", { id: made.id, enabled: false })).toEqual({
     id: made.id,
     secret: "",
   });
+  expect(await client.webhooks.list()).toMatchObject([{ retryLimit: 7 }]);
   expect(await client.webhooks.list()).toMatchObject([
     { id: made.id, url: "https://hooks.example/y", hasSecret: true, enabled: false, events: ["dead"], delivered: 0 },
   ]);

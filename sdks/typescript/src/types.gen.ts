@@ -1205,6 +1205,17 @@ export interface JobCount {
   count: number;
 }
 
+/** The result of `search.fulltext`. */
+export interface TextMatches {
+  /** The matching jobs, newest first. */
+  results: TextMatch[];
+  /**
+   * The jobs that were left out although they may match, because their payloads are damaged on disk. At most 100
+   * are listed.
+   */
+  damagedJobIds: string[];
+}
+
 /** A job that matches a full-text search. */
 export interface TextMatch {
   /** The ID of the job. */
@@ -3197,8 +3208,8 @@ export interface WebhookOptions extends ChangeOptions {
    */
   enabled?: boolean;
   /**
-   * The maximum number of delivery attempts per event, at most 100. The default is 20, which takes about 8
-   * minutes. The default applies to an update too.
+   * The maximum number of delivery attempts per event. If you omit it, an existing webhook keeps its limit, and
+   * a new webhook gets 20 attempts, which take about 8 minutes. The largest allowed value is 100.
    */
   retryLimit?: number;
   /**

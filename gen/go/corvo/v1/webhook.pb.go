@@ -330,7 +330,8 @@ type SetWebhookRequest struct {
 	// Whether the webhook receives events. If you omit this field, a new webhook is enabled, and an existing webhook
 	// stays as it is.
 	Enabled *bool `protobuf:"varint,5,opt,name=enabled,proto3,oneof" json:"enabled,omitempty"`
-	// The maximum number of delivery attempts per event. The default for a new webhook is 3.
+	// The maximum number of delivery attempts per event. If you omit it, an existing webhook keeps its limit, and a new
+	// webhook gets 20 attempts, which take about 8 minutes.
 	RetryLimit int32 `protobuf:"varint,6,opt,name=retry_limit,json=retryLimit,proto3" json:"retry_limit,omitempty"`
 	// Sends only the events from these queues. By default a new webhook receives events from all queues.
 	Queues []string `protobuf:"bytes,7,rep,name=queues,proto3" json:"queues,omitempty"`
@@ -1430,9 +1431,9 @@ const file_corvo_v1_webhook_proto_rawDesc = "" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
 	"\x14ListWebhooksResponse\x125\n" +
 	"\bwebhooks\x18\x01 \x03(\v2\x11.corvo.v1.WebhookB\x06\x8a\xb5\x18\x02\x18\x01R\bwebhooks\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x93\x04\n" +
-	"\x11SetWebhookRequest\x12\x16\n" +
-	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\x02id\x12\x1e\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x96\x04\n" +
+	"\x11SetWebhookRequest\x12\x19\n" +
+	"\x02id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05`@\xe8\x01\x01R\x02id\x12\x1e\n" +
 	"\x03url\x18\x02 \x01(\tB\f\x8a\xb5\x18\bX\x01`\x80\x10\x98\x01\x04R\x03url\x12%\n" +
 	"\x06events\x18\x03 \x03(\tB\r\x8a\xb5\x18\th@\xa2\x01\x04X\x01`@R\x06events\x12$\n" +
 	"\x06secret\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x02H\x00R\x06secret\x88\x01\x01\x12\x1d\n" +

@@ -271,6 +271,7 @@ export interface ListStepsResponse {
   restarted?: boolean;
   unread_signals?: UnreadSignal[];
   generations?: Record<string, number>;
+  key_prefix?: string;
   log_index?: number;
 }
 
@@ -1210,6 +1211,7 @@ export interface FindMissingJobsResponse {
   expired: number[];
   cluster_id: string;
   shard_log_indexes: number[];
+  former_cluster_ids: string[];
   log_index?: number;
 }
 
@@ -1378,6 +1380,7 @@ export interface StepRecord {
   blocks_rollback?: boolean;
   child_checked_version?: number;
   child_has_undos?: boolean;
+  child_not_imported?: boolean;
 }
 
 export interface UnreadSignal {

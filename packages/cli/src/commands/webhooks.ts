@@ -67,18 +67,13 @@ const setWebhook = rpcCommand("setWebhook", {
     { flags: "--disabled", description: "disable the webhook, so that it receives no new events" },
     { flags: "--enabled", description: "enable a disabled webhook again" },
   ],
-  async prepare({ session, request, flags }) {
+  prepare({ request, flags }) {
     rejectTogether(flags, "secret", "generate-secret");
     rejectTogether(flags, "secret", "remove-secret");
     rejectTogether(flags, "generate-secret", "remove-secret");
     rejectTogether(flags, "enabled", "disabled");
     rejectTogether(flags, "queue", "all-queues");
     if (flags.enabled || flags.disabled) request.enabled = !flags.disabled;
-    const webhooks = request.id === undefined ? [] : (await session.client.call("listWebhooks")).body;
-    if (webhooks.some(({ id }) => id === request.id)) return;
-    request.enabled ??= true;
-    // The server's default of three attempts would not outlast a restart of the receiver.
-    request.retry_limit ??= 20;
   },
   name: ({ id }) => id,
   success: ({ id }) => `Webhook ${id} set`,

@@ -80,6 +80,7 @@ from .types_gen import (
     JobFilter,
     JobCounts,
     JobCount,
+    TextMatches,
     TextMatch,
     BatchInfo,
     ChainInfo,
@@ -175,6 +176,7 @@ from .types_gen import (
     encode_job_filter,
     decode_job_counts,
     decode_job_count,
+    decode_text_matches,
     decode_text_match,
     decode_batch_info,
     decode_chain_info,
@@ -703,7 +705,7 @@ class SearchBase(Calls):
         result: JobCounts = decode_job_counts(response)
         return result
 
-    async def fulltext(self, text: str, *, limit: int | None = None) -> builtins.list[TextMatch]:
+    async def fulltext(self, text: str, *, limit: int | None = None) -> TextMatches:
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there
         are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
         compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
@@ -713,16 +715,13 @@ class SearchBase(Calls):
         Args:
             text: The text to search for. The maximum length is 1,000 characters.
             limit: The maximum number of jobs to return, from 1 to 500. The default is 50.
-
-        Returns:
-            The matching jobs, newest first.
         """
         request = search_pb2.SearchFulltextRequest(
             q=text,
             limit=None if limit is None else str(convert.whole("limit", limit, 1, 500)),
         )
         response = await self._connection.call(request, search_pb2.SearchFulltextResponse)
-        result: builtins.list[TextMatch] = [decode_text_match(item) for item in response.results]
+        result: TextMatches = decode_text_matches(response)
         return result
 
     async def preview(self, action: BulkAction, filter: JobFilter) -> BulkPreview:
@@ -1407,7 +1406,7 @@ class Webhooks(Calls):
         result: builtins.list[WebhookInfo] = [decode_webhook_info(item) for item in response.webhooks]
         return result
 
-    async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
+    async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = None, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
         """Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
         A new webhook receives only events that happen after it was created.
 
@@ -1424,8 +1423,9 @@ class Webhooks(Calls):
                 `X-Corvo-Signature` header always uses the whole secret. The maximum length is 256 characters.
             enabled: Whether the webhook receives events. If you omit this field, a new webhook is enabled,
                 and an existing webhook stays as it is.
-            retry_limit: The maximum number of delivery attempts per event, at most 100. The default is 20,
-                which takes about 8 minutes. The default applies to an update too.
+            retry_limit: The maximum number of delivery attempts per event. If you omit it, an existing
+                webhook keeps its limit, and a new webhook gets 20 attempts, which take about 8 minutes. The
+                largest allowed value is 100.
             queues: Sends only the events from these queues. By default a new webhook receives events from
                 all queues. The list can have at most 100 items.
             generate_secret: Makes the server generate a signing secret and return it in the response.
@@ -1438,7 +1438,7 @@ class Webhooks(Calls):
         """
         request = webhook_pb2.SetWebhookRequest(
             url=url,
-            id=id,
+            id=None if id is None else convert.not_empty("id", id),
             events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*"]) for item in convert.items("events", events)],
             secret=secret,
             enabled=enabled,
@@ -2750,7 +2750,7 @@ class SyncSearchBase(SyncCalls):
         """
         return run(self._calls.count_by(filter=filter, by=by, prefix=prefix, limit=limit))
 
-    def fulltext(self, text: str, *, limit: int | None = None) -> builtins.list[TextMatch]:
+    def fulltext(self, text: str, *, limit: int | None = None) -> TextMatches:
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there
         are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
         compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
@@ -2760,9 +2760,6 @@ class SyncSearchBase(SyncCalls):
         Args:
             text: The text to search for. The maximum length is 1,000 characters.
             limit: The maximum number of jobs to return, from 1 to 500. The default is 50.
-
-        Returns:
-            The matching jobs, newest first.
         """
         return run(self._calls.fulltext(text, limit=limit))
 
@@ -3240,7 +3237,7 @@ class SyncWebhooks(SyncCalls):
         """
         return run(self._calls.list())
 
-    def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
+    def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = None, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
         """Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
         A new webhook receives only events that happen after it was created.
 
@@ -3257,8 +3254,9 @@ class SyncWebhooks(SyncCalls):
                 `X-Corvo-Signature` header always uses the whole secret. The maximum length is 256 characters.
             enabled: Whether the webhook receives events. If you omit this field, a new webhook is enabled,
                 and an existing webhook stays as it is.
-            retry_limit: The maximum number of delivery attempts per event, at most 100. The default is 20,
-                which takes about 8 minutes. The default applies to an update too.
+            retry_limit: The maximum number of delivery attempts per event. If you omit it, an existing
+                webhook keeps its limit, and a new webhook gets 20 attempts, which take about 8 minutes. The
+                largest allowed value is 100.
             queues: Sends only the events from these queues. By default a new webhook receives events from
                 all queues. The list can have at most 100 items.
             generate_secret: Makes the server generate a signing secret and return it in the response.

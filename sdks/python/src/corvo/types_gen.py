@@ -1918,6 +1918,27 @@ def decode_job_count(message: search_pb2.JobCount) -> JobCount:
 
 
 @dataclass(frozen=True, slots=True)
+class TextMatches:
+    """The result of `search.fulltext`.
+
+    Attributes:
+        results: The matching jobs, newest first.
+        damaged_job_ids: The jobs that were left out although they may match, because their payloads are
+            damaged on disk. At most 100 are listed.
+    """
+
+    results: list[TextMatch]
+    damaged_job_ids: list[str]
+
+
+def decode_text_matches(message: search_pb2.SearchFulltextResponse) -> TextMatches:
+    return TextMatches(
+        results=[decode_text_match(item) for item in message.results],
+        damaged_job_ids=[item for item in message.damaged_job_ids],
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class TextMatch:
     """A job that matches a full-text search.
 

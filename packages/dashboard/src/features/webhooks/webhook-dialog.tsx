@@ -38,7 +38,7 @@ export function WebhookDialog({ webhook, onClose }: { webhook?: Webhook; onClose
       allQueues: Boolean(webhook?.queues.length) && queueNames.length === 0,
       enabled,
       allNamespaces,
-      retryLimit: webhook?.retryLimit ?? 20, // the default of `corvo webhook set`
+      retryLimit: webhook?.retryLimit,
       generateSecret: webhook === undefined,
     },
     corvo(

@@ -73,6 +73,8 @@ import {
 
 const { method } = WebhookService;
 const hasCallback = jobFlag(10);
+/** This many attempts take about 8 minutes, which outlasts a restart of the receiver. */
+const defaultRetryLimit = 20;
 /** A webhook keeps this many dead letters. The oldest are removed. */
 const deadLettersMax = 1000;
 /** The IDs of the built-in webhooks for callbacks start with this text. */
@@ -278,7 +280,10 @@ function setWebhook(s: State, given: SetWebhookRequest) {
     events: events.length === 0 ? (old?.events ?? ["*"]) : events,
     queues: queues.length === 0 && !given.allQueues ? old?.queues : queues,
     secret: given.removeSecret ? "" : (given.secret ?? old?.secret),
-    retryLimit: given.retryLimit <= 0 ? (old?.retryLimit ?? 3) : Math.min(given.retryLimit, limits.webhookAttemptsMax),
+    retryLimit:
+      given.retryLimit <= 0
+        ? (old?.retryLimit ?? defaultRetryLimit)
+        : Math.min(given.retryLimit, limits.webhookAttemptsMax),
     createdMs: old?.createdMs ?? BigInt(s.logTimeMs),
     lastError: old?.lastError,
   });
