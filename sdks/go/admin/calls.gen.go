@@ -3151,11 +3151,11 @@ type JobCount struct {
 
 // TextMatches is the result of `Search.Fulltext`.
 type TextMatches struct {
-	// Results is the matching jobs, newest first.
+	// Results lists the matching jobs, newest first.
 	Results []TextMatch
 
-	// DamagedJobIDs is the jobs that were left out although they may match, because their payloads are damaged on
-	// disk. At most 100 are listed.
+	// DamagedJobIDs lists the jobs that were left out although they may match, because their payloads are damaged
+	// on disk. At most 100 are listed.
 	DamagedJobIDs []string
 }
 
