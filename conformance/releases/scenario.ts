@@ -193,6 +193,7 @@ async function addUndeletedJobs(api: Api, { jobs }: Scenario, backupFile: string
   const undelete = await Undelete.read(backupFile, {
     live: {
       clusterId: found.cluster_id,
+      formerClusterIds: [],
       shardLogIndexes: found.shard_log_indexes,
       findMissing: async (_namespace, copies) => ({ missing: [...copies.keys()], expired: [] }),
       async sendCopies(_namespace, copies) {
