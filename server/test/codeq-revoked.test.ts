@@ -6,7 +6,7 @@ import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { TaskHolder } from "../src/codeq/end.js";
 import { WebhookSender } from "../src/features/webhooks/sender.js";
 import { cleanUps } from "./clean-up.js";
-import { type CodeqServer, serveCodeq } from "./codeq-server.js";
+import { type CodeqServer, serveCodeq, testTokens } from "./codeq-server.js";
 import { clients } from "./harness.js";
 
 const admin = { "x-api-key": "the password of an admin" };
@@ -31,10 +31,10 @@ async function newKey(role: string): Promise<{ key: string; revoke: () => Promis
 const codeOf = (answer: Promise<unknown>): Promise<unknown> => answer.then(String, ({ code }) => code);
 
 /** The answers of a worker's stream after its Hello. */
-async function streamOf(token: string, event: MessageInitShape<typeof WorkerEventSchema>["event"]) {
-  const sessionManager = new Http2SessionManager(url);
+async function streamOf(token: string, event: MessageInitShape<typeof WorkerEventSchema>["event"], baseUrl = url) {
+  const sessionManager = new Http2SessionManager(baseUrl);
   cleanUps.push(() => sessionManager.abort());
-  const worker = createClient(WorkerStream, createGrpcTransport({ baseUrl: url, sessionManager }));
+  const worker = createClient(WorkerStream, createGrpcTransport({ baseUrl, sessionManager }));
   const over = new Promise<void>((resolve) => cleanUps.push(resolve));
   const events = (async function* (): AsyncGenerator<MessageInitShape<typeof WorkerEventSchema>> {
     yield { event: { case: "hello", value: { token } } };
@@ -125,4 +125,20 @@ test("a subscription tells nothing after its key has lost access", async () => {
   await server.rest.post("enqueue", { queue: "news" }, admin);
   await server.idle();
   expect(post.mock.calls.map(([url]) => url)).toEqual(["http://127.0.0.1:1/valid"]);
+});
+
+test("the codeQ tokens of a deleted namespace stop working, also on an open stream", async () => {
+  const { rest, as, streamPorts } = await serveCodeq({
+    ...testTokens,
+    WORKER_STREAM_ADDR: "127.0.0.1:0",
+    PRODUCER_STREAM_ADDR: "off",
+  });
+  await rest.post("namespaces", { name: "acme" });
+  await as("producer-of-acme").add("before");
+  const ready = { case: "ready", value: { commands: ["later"] } } as const;
+  const next = codeOf((await streamOf("worker-of-acme", ready, `http://127.0.0.1:${streamPorts[0]}`)).next());
+  await rest.delete("namespaces/acme");
+  expect((await as("producer-of-acme").post("tasks", { command: "after", payload: 1 })).status).toBe(401);
+  await rest.post("enqueue", { queue: "acme::later" });
+  expect(await next).toBe(Code.Unauthenticated);
 });

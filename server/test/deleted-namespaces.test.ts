@@ -1,12 +1,15 @@
-// A deleted namespace keeps its keys and data, so its name must not go to another tenant.
+// Deleting a namespace ends its access. It keeps its keys and data, so its name must not go to another tenant.
 import { beforeAll, describe, expect, it } from "vitest";
+import type { TestServer } from "./harness.js";
 import type { Rest } from "./rest.js";
 import { allLayouts } from "./tenant-layouts.js";
 
 describe.each(allLayouts)("$name", (layout) => {
+  let server: TestServer;
   let root: Rest;
   beforeAll(async () => {
-    root = (await layout.serve({ "admin-password": "open sesame" })).rest.with({ "x-api-key": "open sesame" });
+    server = await layout.serve({ "admin-password": "open sesame" });
+    root = server.rest.with({ "x-api-key": "open sesame" });
   });
 
   const create = (name: string, more = {}) => root.post("namespaces", { name, ...more });
@@ -26,6 +29,38 @@ describe.each(allLayouts)("$name", (layout) => {
     expect((await root.post("auth/keys", { name: "new", namespace: name })).json.error).toContain("was deleted");
     expect((await create(name, { restore: true })).status).toBe(201);
     expect((await root.post("auth/keys", { name: "new", namespace: name })).status).toBe(200);
+  });
+
+  it("no credential of a deleted namespace works until it is restored", async () => {
+    const { api_key: key } = (await root.post("auth/keys", { name: "k", role: "admin", namespace: "former" })).json;
+    const tenant = server.rest.with({ "x-api-key": key });
+    const id = await tenant.add("q");
+    const tokenFrom = async (who: Rest) => (await who.post(`jobs/${id}/tokens`, { signals: ["go"] })).json.token;
+    const cookie = String((await server.rest.post("auth/session", { key })).headers["set-cookie"]).split(";")[0];
+    const tokens = [await tokenFrom(tenant), await tokenFrom(inside("former"))];
+    const statuses = async () => {
+      const responses = [
+        tenant.get(`jobs/${id}`),
+        server.rest.with({ cookie, "connect-protocol-version": "1" }).get(`jobs/${id}`),
+        ...tokens.map((token) => server.rest.with({ "x-api-key": token }).post("signals", { job_id: id, name: "go" })),
+      ];
+      return (await Promise.all(responses)).map(({ status }) => status);
+    };
+    expect(await statuses()).toEqual([200, 200, 200, 200]);
+    const events = await fetch(`${server.url}/api/v1/events`, { headers: { "x-api-key": key } });
+    expect(events.status).toBe(200);
+    const ended = events.text().catch(String);
+
+    await root.delete("namespaces/former");
+    expect(await statuses()).toEqual([401, 401, 401, 401]);
+    await ended;
+    expect((await tenant.post("enqueue", { queue: "q" })).json.error).toContain('"former" was deleted');
+    expect((await server.rest.post("auth/session", { key })).status).toBe(401);
+    // The server's administrators can still export or remove what is left.
+    expect((await inside("former").get(`jobs/${id}`)).status).toBe(200);
+
+    await create("former", { restore: true });
+    expect(await statuses()).toEqual([200, 200, 200, 200]);
   });
 
   it("disabling a key does not bring its namespace back", async () => {

@@ -241,6 +241,20 @@ describe("the dashboard", () => {
     );
   });
 
+  it("gives no access to a deleted namespace, and lets its users into their other ones", async () => {
+    const { url, cookie } = await begin();
+    const session = { ...own, cookie: cookieIn(await finish(await provider.visit(url, "eve"), cookie)) };
+    const token = bearer(await provider.token("eve", { groups: ["acme", "umbrella"] }));
+    await server.rest.post("namespaces", { name: "acme" }, admin);
+    await server.rest.call("DELETE", "namespaces/acme", undefined, admin);
+    expect((await whoIs(token)).error).toContain('"acme" was deleted');
+    expect(await whoIs({ ...token, "x-corvo-namespace": "umbrella" })).toMatchObject({ role: "admin" });
+    expect((await get("queues", { ...session, "x-corvo-namespace": "acme" })).status).toBe(403);
+    expect(await whoIs(session)).toMatchObject({ namespace: "umbrella" });
+    await server.rest.post("namespaces", { name: "acme", restore: true }, admin);
+    expect(await whoIs(session)).toMatchObject({ namespace: "acme" });
+  });
+
   it("ends sessions for good when the flags change", async () => {
     const { url, cookie } = await begin();
     const session = { ...own, cookie: cookieIn(await finish(await provider.visit(url, "ada"), cookie)) };

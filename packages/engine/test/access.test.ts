@@ -28,7 +28,7 @@ test("only these queries ignore their tenant", () => {
       auditedJobNotes quotedJobs awaitsContinuation callsToContinue valuesToContinue
       lookupsOfEnqueue lookupsOfUndelete offerAllJobs dependenciesOfRecord schedulesAwaitingSlots serverSettings signOuts takeAuthChanges webhookPending`,
     "They read the tables of the whole server, whose services check access.": `apiKey apiKeys auditRecords memberRecords
-      namespace namespaces previewPurge role roles rolesOfKey ssoSettings wasNamespaceDeleted`,
+      namespace namespaces previewPurge role roles rolesOfKey ssoSettings deletedNamespaces`,
     "The server selects the caller's queues or namespace.":
       "limitMetrics queuesOfIdleWorker refusesFetch spentTodayUsd usageSince usageWalk workerOrder",
   };

@@ -426,7 +426,9 @@ export class Guard {
   lost(principal: Principal, access: HttpAccess | undefined): RpcError | undefined {
     if (principal.token !== undefined && principal.token.expiresAtMs <= this.options.nowMs())
       return unauthenticated("The job token has expired. Create a new token.");
-    const valid = this.directory.valid(principal.identity);
+    // An admin of the whole server keeps access to a deleted namespace, but the tokens that the admin gave out do not.
+    const ofToken = principal.token && this.directory.refusalIfDeleted(principal.namespace);
+    const valid = ofToken ?? this.directory.valid(principal.identity);
     if (valid instanceof RpcError) return this.hasOldToken(principal) ? tokenExpiredDuringCall() : valid;
     const { ssoSettings } = principal.identity;
     if (ssoSettings !== undefined && ssoSettings !== this.sso.settings)

@@ -21,6 +21,12 @@ export function unauthenticated(message: string): RpcError {
   return rejected("UNAUTHENTICATED", message);
 }
 
+function namespaceDeleted(name: string): RpcError {
+  return unauthenticated(
+    `The namespace "${name}" was deleted, so its credentials no longer work. Ask an admin to restore it.`,
+  );
+}
+
 /**
  * A cache of all API keys, roles and namespaces. It follows the engine's state, and reads only the records that have
  * changed.
@@ -40,6 +46,8 @@ export class Directory {
   private readonly textOfKey = new Map<Identity, string>();
   private readonly keyCounts = new Map<string, number>();
   private readonly namespaceRecords = new Map<string, NamespaceRecord>();
+  /** The error for the callers of each deleted namespace. */
+  private readonly deleted = new Map<string, RpcError>();
   private readonly roleRecords = new Map<string, RoleRecord>();
   /**
    * A counter that increases whenever a custom role's permissions change. An identity whose `grantsVersion` differs
@@ -118,11 +126,12 @@ export class Directory {
     return this.valid(identity);
   }
 
-  /** Returns the identity with its current permissions, or an error if it has been revoked or has expired. */
+  /** Returns the identity with its current permissions, or an error if it is no longer valid. */
   valid(identity: Identity): Identity | RpcError {
     if (this.version !== this.engine.authVersion) this.refresh();
     if (identity === this.anonymous && !this.isOpen) return unauthenticated("missing API key");
-    if (identity.gone !== undefined) return identity.gone;
+    const gone = identity.gone ?? this.deleted.get(identity.namespace);
+    if (gone !== undefined) return gone;
     const isUser = identity.credential === "sso";
     if (identity.expiresAtMs !== 0 && identity.expiresAtMs <= this.nowMs())
       return unauthenticated(isUser ? "The token has expired. Sign in again." : "expired API key");
@@ -146,7 +155,7 @@ export class Directory {
       if (what === "key" || what === "sign-out") this.signOuts.delete(name);
       if (what === "deleted role") this.unassign(name);
       if (what === "role" || what === "deleted role") this.readRole(name);
-      if (what === "namespace") this.readNamespace(name);
+      if (what === "namespace") endsCalls = this.readNamespace(name) || endsCalls;
       if (what === "sso") endsCalls = true;
     }
     if (endsCalls || rolesVersion !== this.rolesVersion) this.onChanged();
@@ -157,6 +166,7 @@ export class Directory {
     const { engine } = this;
     for (const one of engine.roles().map(roleRecord)) this.roleRecords.set(one.request.name, one);
     for (const one of engine.namespaces()) this.namespaceRecords.set(one.name, one);
+    for (const name of engine.deletedNamespaces()) this.readNamespace(name);
     for (const { command } of this.keys()) this.setKey(command);
   }
 
@@ -220,10 +230,14 @@ export class Directory {
     if (!isSame) this.rolesVersion++;
   }
 
-  private readNamespace(name: string): void {
+  /** Reloads one namespace from the engine. Returns true if it has been deleted. */
+  private readNamespace(name: string): boolean {
     const row = this.engine.namespace(name);
     if (row === undefined) this.namespaceRecords.delete(name);
     else this.namespaceRecords.set(name, row);
+    if (row === undefined) this.deleted.set(name, namespaceDeleted(name));
+    else this.deleted.delete(name);
+    return row === undefined;
   }
 
   private setGrants(identity: Identity): void {
@@ -275,9 +289,15 @@ export class Directory {
     return name === defaultNamespace || this.engine.shardOfNamespace(name) !== undefined;
   }
 
-  /** Reports whether a namespace was deleted and has not been created again. */
+  /** Reports whether a namespace was deleted and has not been restored. */
   wasDeleted(name: string): boolean {
-    return this.engine.wasNamespaceDeleted(name);
+    return this.refusalIfDeleted(name) !== undefined;
+  }
+
+  /** Returns the error for the callers of a deleted namespace, or undefined for any other namespace. */
+  refusalIfDeleted(name: string): RpcError | undefined {
+    this.refresh();
+    return this.deleted.get(name);
   }
 
   /** Reports whether a credential is an API key, even a disabled or expired one. */

@@ -140,7 +140,10 @@ export class Sessions {
     if (!subject.startsWith(ssoSubject)) return this.directory.identityOf(subject);
     if (expiresAtMs - this.sso.settings.sessionMs < this.changes.ssoSinceMs) return undefined;
     const person: SsoUser = JSON.parse(Buffer.from(subject.slice(ssoSubject.length), "base64url").toString());
-    return this.sso.identityOf({ person, expiresAtMs, settings: this.sso.settings }, wanted);
+    // The dashboard selects no namespace at first, so a deleted one must not keep a user out of their other namespaces.
+    const kept = Object.entries(person.roles).filter(([namespace]) => !this.directory.wasDeleted(namespace));
+    const roles = kept.length === 0 ? person.roles : Object.fromEntries(kept);
+    return this.sso.identityOf({ person: { ...person, roles }, expiresAtMs, settings: this.sso.settings }, wanted);
   }
 
   /** Returns an error if a session has expired or was ended, and otherwise undefined. */

@@ -220,6 +220,14 @@ export class CodeqAccess {
   }
 
   private async callerOf(kind: Kind, token: string, hasAdminHeader: boolean, peer: string): Promise<CodeqCaller> {
+    const caller = await this.ownerOf(kind, token, hasAdminHeader, peer);
+    const refusal = this.guard.directory.refusalIfDeleted(caller.namespace);
+    if (refusal !== undefined) throw refusal;
+    return caller;
+  }
+
+  /** Verifies a token, unless that was done a moment ago. */
+  private async ownerOf(kind: Kind, token: string, hasAdminHeader: boolean, peer: string): Promise<CodeqCaller> {
     const key = `${kind} ${hasAdminHeader} ${token}`;
     const known = this.known.get(key);
     if (known !== undefined && known.untilMs > this.nowMs()) return known.caller;

@@ -3,7 +3,7 @@
 import type { VerifiedToken } from "@corvo/identity";
 import { namespacePattern } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
-import { defaultNamespace, Principal, principalOf } from "../auth/principal.js";
+import { defaultNamespace, Identity, Principal, principalOf } from "../auth/principal.js";
 import type { CodeqSettings } from "../config/codeq/settings.js";
 
 /** What a worker may do. */
@@ -50,6 +50,13 @@ export class CodeqCaller extends Principal {
 
   override get seesAll(): boolean {
     return false;
+  }
+
+  /** Returns a caller that loses access only if this caller's namespace is deleted. */
+  withoutExpiry(): CodeqCaller {
+    const identity = new Identity("key", this.identity.keyHash);
+    identity.namespace = this.namespace;
+    return new CodeqCaller({ identity, namespace: this.namespace }, this.rights);
   }
 
   /** The caller's tenant, which is empty for the default namespace. */

@@ -81,7 +81,6 @@ function checkShard({ shards: { length } }: ClusterServiceDeps, shard: number | 
  * error messages.
  */
 function checkNothingIsInherited({ guard: { directory } }: ClusterServiceDeps, name: string): void {
-  directory.refresh();
   if (!directory.wasDeleted(name)) return;
   throw rejected(
     "ALREADY_EXISTS",

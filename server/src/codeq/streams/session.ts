@@ -81,7 +81,10 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     const event = decode(this.events, new Uint8Array(bytes));
     const items = limitTexts(this.events, event);
     if (this.caller === undefined) return this.begin(event, bytes);
-    const refusal = this.caller.isOfCorvo ? this.deps.guard.denial(this.caller, this.access) : undefined;
+    const { guard } = this.deps;
+    const refusal = this.caller.isOfCorvo
+      ? guard.denial(this.caller, this.access)
+      : guard.directory.refusalIfDeleted(this.caller.namespace);
     if (refusal !== undefined) throw refusal;
     this.caller.identity.used = true;
     const set = this.waits(event) ? this.waiting : this.busy;
@@ -135,8 +138,9 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     if (this.successor !== undefined) return this.successor.message(bytes);
     this.caller = caller;
     // A request for tasks can wait for months without checking the API key again, so `guard.watch` ends the stream if
-    // the key is revoked.
-    if (caller.isOfCorvo) this.leave = this.deps.guard.watch(caller, this.access, (why) => this.out.end(why));
+    // the key is revoked. A stream with a codeQ token outlives the token, as it does in codeQ.
+    const [watched, access] = caller.isOfCorvo ? [caller, this.access] : [caller.withoutExpiry(), undefined];
+    this.leave = this.deps.guard.watch(watched, access, (why) => this.out.end(why));
     // If the client disconnected during authentication, `onAbort` calls `leave` at once.
     this.stream.onAbort(this.leave);
     await this.send(response);

@@ -101,12 +101,12 @@ export default function NamespacesPage() {
           onAct={() => act(remove(toDelete), { done: `Deleted ${toDelete}` })}
         >
           <p>
-            This only removes the namespace from this list and deletes its rate limits.{" "}
-            <b>Its queues, jobs and API keys are kept, and the keys continue to work.</b>
+            The namespace’s API keys, sessions and tokens stop working, and its rate limits are deleted.{" "}
+            <b>Its queues and jobs are kept, and its schedules and webhooks keep running.</b>
           </p>
           <p>
-            To remove them too, first choose “Switch to namespace”, and delete its keys, schedules, webhooks and queues
-            there. You cannot give this name to another tenant afterwards.
+            To remove them too, first choose “Switch to namespace”, and delete its schedules, webhooks and queues there.
+            You cannot give this name to another tenant afterwards.
           </p>
         </DestroyDialog>
       )}

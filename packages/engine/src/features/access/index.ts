@@ -135,7 +135,7 @@ export const access = defineFeature({
       if (ensureNamespace(s, name, shard) === undefined) return tooManyNamespaces();
       return { name, status: "created", shard: s.placement.shards > 1 ? s.placement.byName.get(name) : undefined };
     }),
-    // The namespace's keys, queues and jobs stay, so a mark keeps its name from going to another tenant by mistake.
+    // The namespace's keys, queues and jobs stay. A mark blocks its credentials, and keeps its name from another tenant.
     command(NamespaceService.method.deleteNamespace, (s, { name }) => {
       const namespace = find(s, namespaces, name);
       if (namespace === undefined) return refuse("NOT_FOUND", `namespace "${name}" not found`);
@@ -181,7 +181,10 @@ export const access = defineFeature({
     namespaces: (s): StoredNamespace[] => Array.from(namespaces.rows(s), readNamespace),
     namespace: (s, _tenant, name: string): StoredNamespace | undefined =>
       namespaces.findAll(s, noNamespace, name).map(readNamespace)[0],
-    wasNamespaceDeleted: (s, _tenant, name: string): boolean => find(s, settings, deletedMark(name)) !== undefined,
+    deletedNamespaces: (s): string[] =>
+      Array.from(settings.rows(s), ({ key }) => key)
+        .filter((key) => key.startsWith(deletedPrefix))
+        .map((key) => key.slice(deletedPrefix.length)),
     /** Returns the sessions that a user has ended. All sessions that expire by `allUntilMs` are over too. */
     signOuts(s, _tenant, user: string): { ids: string[]; allUntilMs: number } {
       const rows = signOuts.findAll(s, noNamespace, user);
@@ -211,8 +214,10 @@ function find<R extends AnyRow>(s: State, table: Table<R>, key: Key): R | undefi
   return table.find(s, noNamespace, key);
 }
 
+const deletedPrefix = "deleted ";
+
 function deletedMark(namespace: string): string {
-  return `deleted ${namespace}`;
+  return deletedPrefix + namespace;
 }
 
 function noteChange(s: State, what: AuthChange["what"], name: string): void {
