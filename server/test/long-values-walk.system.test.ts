@@ -223,16 +223,14 @@ it.each(methods)("%s keeps no long value", async (name, method) => {
   expect(found).toEqual([]);
 });
 
-it("keeps no unknown field of a nested message", async () => {
+it("rejects an unknown field of a nested message", async () => {
   const { method } = accesses.find((one) => one.method.name === "Enqueue")!;
   for (const field of method.input.fields.filter(({ fieldKind }) => fieldKind === "message")) {
     const mark = `mark-${serial++}-`;
     const inner = create(field.message!, parts[field.message!.name]);
     inner.$unknown = [{ no: 999, wireType: 2, data: Buffer.from([mark.length, ...Buffer.from(mark)]) }];
-    // Dropping an unknown option of a flow would let the job run without a restriction, so that is an error.
-    // Only the server may set `callback_of`.
     const { status } = await call(method, { queue: "q", [field.localName]: inner });
-    expect(status, field.name).toBe(["flow", "callback_of"].includes(field.name) ? 400 : 200);
+    expect(status, field.name).toBe(400);
     expect((await kept()).includes(mark), field.name).toBe(false);
   }
 });

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { envelope } from "../../packages/transport/test/frames.js";
 import { serve, type TestServer } from "./harness.js";
 
-/** A misspelled member of a bulk filter is rejected in every JSON protocol. Elsewhere, unknown members are ignored. */
+/** A misspelled member of a bulk filter is rejected in every JSON protocol. Elsewhere, it gets a warning. */
 let server: TestServer;
 beforeAll(async () => {
   server = await serve({ "no-compression": "false" });

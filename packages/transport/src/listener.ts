@@ -64,6 +64,8 @@ export interface ListenerOptions {
    * itself.
    */
   budget?: Budget;
+  /** Whether unknown fields in JSON are an error. By default they are only named in the `Corvo-Warning` header. */
+  strict?: boolean;
   /** The message types that `google.protobuf.Any` may contain in JSON. */
   registry?: Registry;
 }
@@ -294,7 +296,7 @@ function contextOf(options: ListenerOptions): ServerContext {
     observe: options.observe ?? {},
     placement: options.placement,
     registry: options.registry,
-    codecs: new Codecs(options.registry, limits.jsonValueBytesMax),
+    codecs: new Codecs(options.registry, limits.jsonValueBytesMax, options.strict ?? false),
     compression: options.compression ?? false,
     budget: options.budget ?? new Budget(limits.bufferedBytesMax),
     turns: new SharedTurns(),

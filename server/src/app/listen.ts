@@ -132,6 +132,7 @@ export async function listen(
     http: otherRequests(wiring, observers, rest, shared, readiness),
     whole: counted(rest.whole, observers),
     compression: options.compression,
+    strict: options.strictRequests,
     corsOrigins: options.corsOrigins,
     browserTokens,
     placement,

@@ -55,7 +55,7 @@ export interface ServerOptions {
   entryCommandsMax: number;
   memoryBytesMax: number;
   payloadBytesMax: number;
-  /** Whether REST rejects unknown fields and values instead of warning about them. */
+  /** Whether unknown fields and values in JSON are rejected instead of getting a warning. */
   strictRequests: boolean;
   /**
    * The values of the flags that should be equal on all nodes of a cluster. To read a flag that controls the deletion

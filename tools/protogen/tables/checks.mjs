@@ -52,9 +52,6 @@ export function printChecks(f, files, option) {
   f.print("\n/** The checks of single values. `O` is the options of the validation, and `V` is a violation. */");
   f.print("export interface FieldChecker<O, V> {");
   f.print("  readonly notCanonical: V;");
-  const descMessage = f.import("DescMessage", "@bufbuild/protobuf", true);
-  f.print("  /** Checks a message in a `known_only` field that has unknown or repeated fields. */");
-  f.print("  irregular(schema: ", descMessage, ", bytes: Uint8Array): V;");
   f.print("  missing(field: string): V;");
   f.print("  within(path: string, violation: V): V;");
   const range = "buf: Uint8Array, start: number, end: number, field: string";
@@ -66,10 +63,6 @@ export function printChecks(f, files, option) {
   const messages = new Set(requestMessages(files).filter((message) => option(message, "message").fast));
   for (const { fields } of messages)
     for (const { message } of fields) if (message?.file.proto.package === files[0].proto.package) messages.add(message);
-  // This is the rule of `rejectsUnknownFields` in packages/protocol.
-  const strictFields = [...messages]
-    .flatMap(({ fields }) => fields)
-    .filter((one) => option(one, "field").knownOnly && one.fieldKind !== "map");
   for (const message of messages) {
     const reader = f.import(`${message.name}Reader`, `./${message.file.name}_fast.js`);
     if (
@@ -81,10 +74,7 @@ export function printChecks(f, files, option) {
       reader,
       ", c: FieldChecker<O, V>, o: O): V | undefined {",
     );
-    const ifIrregular = strictFields.some((one) => one.message === message)
-      ? ["c.irregular(", f.importSchema(message), ", r.buf.subarray(r.start, r.end))"]
-      : ["c.notCanonical"];
-    f.print("  if (r.hasUnknown) return ", ...ifIrregular, ";\n  const { buf } = r;\n  let v: V | undefined;");
+    f.print("  if (r.hasUnknown) return c.notCanonical;\n  const { buf } = r;\n  let v: V | undefined;");
     for (const field of message.fields) printField(f, field, option(field, "field"));
     f.print("  return undefined;\n}");
   }

@@ -1,19 +1,14 @@
-import type { DescMessage } from "@bufbuild/protobuf";
 import type { Rules } from "./field-rules.js";
 import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
 import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepCallReader, StepOutcomeReader, StepUpdateReader, StepWaitReader, StepWriteReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
-import { FlowSchema, LimitReportSchema, LimitUseSchema, SequenceSchema } from "./v1/flow_pb.js";
-import { StepUpdateSchema } from "./v1/step_pb.js";
 
 // @generated from proto/ by protoc-gen-corvo-tables. Do not edit.
 
 /** The checks of single values. `O` is the options of the validation, and `V` is a violation. */
 export interface FieldChecker<O, V> {
   readonly notCanonical: V;
-  /** Checks a message in a `known_only` field that has unknown or repeated fields. */
-  irregular(schema: DescMessage, bytes: Uint8Array): V;
   missing(field: string): V;
   within(path: string, violation: V): V;
   text(buf: Uint8Array, start: number, end: number, field: string, rules: Rules, options: O): V | undefined;
@@ -427,7 +422,7 @@ export function checkAgentConfig<O, V>(r: AgentConfigReader, c: FieldChecker<O, 
 const sharedFlow = new FlowReader();
 
 export function checkFlow<O, V>(r: FlowReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.irregular(FlowSchema, r.buf.subarray(r.start, r.end));
+  if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
   if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", FlowRules.limits)) !== undefined) return v;
@@ -449,7 +444,7 @@ export function checkUsageReport<O, V>(r: UsageReportReader, c: FieldChecker<O, 
 }
 
 export function checkLimitReport<O, V>(r: LimitReportReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.irregular(LimitReportSchema, r.buf.subarray(r.start, r.end));
+  if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
   if ((v = c.text(buf, r.nameStart, r.nameEnd, "name", LimitReportRules.name, o)) !== undefined) return v;
@@ -459,7 +454,7 @@ export function checkLimitReport<O, V>(r: LimitReportReader, c: FieldChecker<O, 
 }
 
 export function checkStepUpdate<O, V>(r: StepUpdateReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.irregular(StepUpdateSchema, r.buf.subarray(r.start, r.end));
+  if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
   if ((v = c.text(buf, r.jobIdStart, r.jobIdEnd, "job_id", StepUpdateRules.jobId, o)) !== undefined) return v;
@@ -493,7 +488,7 @@ export function checkJobOptions<O, V>(r: JobOptionsReader, c: FieldChecker<O, V>
 }
 
 export function checkLimitUse<O, V>(r: LimitUseReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.irregular(LimitUseSchema, r.buf.subarray(r.start, r.end));
+  if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
   if ((v = c.text(buf, r.nameStart, r.nameEnd, "name", LimitUseRules.name, o)) !== undefined) return v;
@@ -505,7 +500,7 @@ export function checkLimitUse<O, V>(r: LimitUseReader, c: FieldChecker<O, V>, o:
 const sharedSequence = new SequenceReader();
 
 export function checkSequence<O, V>(r: SequenceReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.irregular(SequenceSchema, r.buf.subarray(r.start, r.end));
+  if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
   if ((v = c.text(buf, r.keyStart, r.keyEnd, "key", SequenceRules.key, o)) !== undefined) return v;

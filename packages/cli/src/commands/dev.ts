@@ -109,7 +109,7 @@ function ownFlags(args: readonly string[], output: Output): OwnFlags {
 function printHelp(session: Session): void {
   const lines = [
     "Start a temporary server for development.",
-    "The server listens on 127.0.0.1:8080. Its data is deleted when it stops, unless you pass --data-dir.\nIt logs only errors, unless you pass --log-level. It rejects REST requests with unknown fields or\nvalues, unless you pass --strict-requests=false. All flags of corvo server work here too.",
+    "The server listens on 127.0.0.1:8080. Its data is deleted when it stops, unless you pass --data-dir.\nIt logs only errors, unless you pass --log-level. It rejects JSON requests with unknown fields or\nvalues, unless you pass --strict-requests=false. All flags of corvo server work here too.",
     "Usage: corvo dev [--seed] [--virtual-clock] [-o json] [server flags]",
     [
       "Flags:",

@@ -2,7 +2,7 @@ import { type DescMessage, getOption, type MessageInitShape } from "@bufbuild/pr
 import { field as fieldOption } from "@corvo/gen/corvo/options/v1/options_pb.js";
 import * as worker from "@corvo/gen/corvo/v1/worker_pb.js";
 import { describe, expect, test } from "vitest";
-import { bodyOf, encode } from "../../test/validation.js";
+import { encode } from "../../test/validation.js";
 import { isRefusal, type Refusal } from "../refusal.js";
 import { type CheckedJson, checkJsonTexts, jsonFault } from "./checked-json.js";
 import { FrameCheck } from "./frame.js";
@@ -30,7 +30,6 @@ const payload = (i: number): string => `{"i":${i},"text":"é \\u00e9 \\"","list"
 const payloads = Array.from({ length: 30 }, (_, i) => ({ queue: "q", payloadJson: payload(i) }));
 const results = Array.from({ length: 30 }, (_, i) => ({ jobId: `j${i}`, resultJson: payload(i) }));
 const broken = '{"a":[1,2}';
-const large = Array.from({ length: 5 }, () => ({ queue: "q", payloadJson: JSON.stringify("x".repeat(30_000)) }));
 
 interface Case {
   schema: DescMessage;
@@ -104,24 +103,6 @@ describe("JSON that was checked in steps", () => {
     });
     expect(checkedJson.texts).toHaveProperty("size", texts);
     expect(validate(request, { ...defaultOptions, checkedJson })).toEqual(expected);
-  });
-
-  test("comes without unknown fields, wherever they are", () => {
-    const unknown = Buffer.from("a03f01", "hex");
-    const long = Array.from({ length: 3 }, () => payloads).flat();
-    const plain = encode(worker.EnqueueBatchRequestSchema, { jobs: [...long, ...large] });
-    // The last job has 3 bytes more than its length says so far.
-    const job = Buffer.concat([encode(worker.EnqueueRequestSchema, { queue: "q", payloadJson: "[1]" }), unknown]);
-    const inJob = Buffer.concat([plain, Buffer.from([0x0a, job.length]), job, plain]);
-    for (const request of [Buffer.concat([plain, unknown]), Buffer.concat([unknown, plain]), inJob]) {
-      const checkedJson = checkAll(worker.EnqueueBatchRequestSchema, request);
-      const verdict = validation.validateEnqueueBatch(checkedJson.request, { ...defaultOptions, checkedJson });
-      // Nothing is left for the validation to remove.
-      expect(bodyOf(verdict)).toBe(checkedJson.request);
-      expect(Buffer.compare(checkedJson.request, bodyOf(validation.validateEnqueueBatch(request)))).toBe(0);
-    }
-    const broken = Buffer.concat([unknown, Buffer.from("0a05", "hex")]);
-    expect(checkAll(worker.EnqueueBatchRequestSchema, broken).request).toBe(broken);
   });
 
   test("is not read again", () => {

@@ -2,9 +2,7 @@
 // served in between. Validation then looks up these results and does not scan the JSON again.
 import type { DescMessage } from "@bufbuild/protobuf";
 import { checkJson, type JsonFault } from "../json.js";
-import { messageParts } from "../message-parts.js";
-import { isRefusal } from "../refusal.js";
-import { rejectsUnknownFields, rewrite, rulesOf } from "./validate-request.js";
+import { rulesOf } from "./validate-request.js";
 
 /** The results of checking a request's JSON fields. They apply only to this exact buffer, not to a copy of it. */
 export interface CheckedJson {
@@ -32,39 +30,15 @@ export function jsonFault(
 /** Longer texts are skipped here, because validation rejects them for their size without reading them. */
 const textBytesMax = 1024 * 1024;
 
-/** Unknown fields are removed from this many bytes at a time. */
-const partBytesMax = 64 * 1024;
-
-/**
- * Checks the `json_text` fields of a request, and yields after each one. If the request has unknown fields, the result
- * contains a copy without them, because validation would remove them in a single long step. Malformed messages are left
- * to validation.
- */
+/** Checks the `json_text` fields of a request, and yields after each one. Malformed messages are left to validation. */
 export function* checkJsonTexts(schema: DescMessage, request: Uint8Array): Generator<void, CheckedJson> {
   const texts = new Map<number, JsonFault | undefined>();
-  for (const found of textsIn(planOf(schema), request, 0, request.length)) {
-    if (found === "unknown field") {
-      const known = yield* withoutUnknown(schema, request);
-      return known === undefined ? { request, texts } : yield* checkJsonTexts(schema, known);
-    }
-    const { start, end } = found;
+  for (const { start, end } of textsIn(planOf(schema), request, 0, request.length)) {
     if (end - start > textBytesMax) continue;
     texts.set(start, checkJson(request, start, end));
     yield;
   }
   return { request, texts };
-}
-
-/** Removes unknown fields in steps. Returns undefined if the message is malformed. */
-function* withoutUnknown(schema: DescMessage, request: Uint8Array): Generator<void, Uint8Array | undefined> {
-  const parts: Uint8Array[] = [];
-  for (const part of messageParts(request, partBytesMax)) {
-    const known = rewrite(schema, part);
-    if (isRefusal(known)) return undefined;
-    parts.push(known);
-    yield;
-  }
-  return Buffer.concat(parts);
 }
 
 /** Says for each field number whether the field holds JSON, a nested message or something else. */
@@ -79,8 +53,6 @@ function planOf(schema: DescMessage): Plan {
   plans.set(schema, plan);
   for (const field of schema.fields) {
     if (rulesOf(field).jsonText) plan.set(field.number, "text");
-    // Validation rejects the unknown fields inside such a field, so they must stay.
-    else if (rejectsUnknownFields(field)) plan.set(field.number, "other");
     else if (field.fieldKind === "map") plan.set(field.number, entryPlan(field.message));
     else plan.set(field.number, field.message === undefined ? "other" : planOf(field.message));
   }
@@ -95,13 +67,8 @@ function entryPlan(value: DescMessage | undefined): Plan {
   ]);
 }
 
-/** Yields the ranges of a message's JSON texts, and reports unknown fields. Stops at the first malformed byte. */
-function* textsIn(
-  plan: Plan,
-  buf: Uint8Array,
-  from: number,
-  to: number,
-): Generator<{ start: number; end: number } | "unknown field"> {
+/** Yields the ranges of a message's JSON texts. Stops at the first malformed byte. */
+function* textsIn(plan: Plan, buf: Uint8Array, from: number, to: number): Generator<{ start: number; end: number }> {
   let pos = from;
   const varint = (): number => {
     let value = 0;
@@ -116,7 +83,6 @@ function* textsIn(
     const tag = varint();
     const wireType = tag & 7;
     const field = plan.get(tag >>> 3);
-    if (field === undefined) yield "unknown field";
     if (wireType === 0) varint();
     else if (wireType === 1) pos += 8;
     else if (wireType === 5) pos += 4;

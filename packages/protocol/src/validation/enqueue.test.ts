@@ -205,20 +205,16 @@ describe("enqueue", () => {
     expect(raw("0a017112042232ff22")).toContain("expected UTF-8 at byte 2");
   });
 
-  test("unknown fields do not get into the log, at any depth; the rest does as it is", () => {
+  test("unknown fields are rejected at any depth, and repeated ones are merged", () => {
     const known = encode(worker.EnqueueRequestSchema, {
       ...q,
       payloadJson: '{"a": 1.50}',
       agent: { maxIterations: 3 },
     });
     const bytes = Buffer.concat([known, Buffer.from("a03f01", "hex")]);
-    expect(bodyOf(validation.validateEnqueue(bytes))).toEqual(known);
-    const inside = Buffer.from("0a046d61696c1a05080320a01f", "hex");
-    expect(logged(worker.EnqueueRequestSchema, validation.validateEnqueue(inside))).toMatchObject({
-      queue: "mail",
-      agent: { maxIterations: 3 },
-    });
-    expect(logged(worker.EnqueueRequestSchema, validation.validateEnqueue(inside)).agent?.$unknown).toBeUndefined();
+    expect(validation.validateEnqueue(bytes)).toMatchObject({ message: expect.stringContaining("field 1012") });
+    const inside = Buffer.from("0a046d61696c1a050803a03f01", "hex");
+    expect(validation.validateEnqueue(inside)).toMatchObject({ reason: "INVALID_VALUE", field: "agent" });
     const mergedAgent = Buffer.from("0a046d61696c1a0208031a09110000000000000040", "hex");
     expect(logged(worker.EnqueueRequestSchema, validation.validateEnqueue(mergedAgent)).agent).toMatchObject({
       maxIterations: 3,
@@ -226,7 +222,7 @@ describe("enqueue", () => {
     });
     expect(
       validation.validateEnqueue(
-        Buffer.concat([encode(worker.EnqueueRequestSchema, { payloadJson: "x" }), Buffer.from("a03f01", "hex")]),
+        Buffer.concat([encode(worker.EnqueueRequestSchema, { payloadJson: "x" }), Buffer.from("120178", "hex")]),
       ),
     ).toMatchObject({
       field: "queue",
@@ -237,7 +233,7 @@ describe("enqueue", () => {
   test("a byte order mark stays, also in what is encoded again", () => {
     const known = encode(worker.EnqueueRequestSchema, { queue: "\ufeffmail", uniqueKey: "\ufeff" });
     expect(bodyOf(validation.validateEnqueue(known))).toBe(known);
-    expect(bodyOf(validation.validateEnqueue(Buffer.concat([known, Buffer.from("a03f01", "hex")])))).toEqual(known);
+    expect(bodyOf(validation.validateEnqueue(Buffer.concat([known, known])))).toEqual(known);
   });
 
   test("JSON of white space is absent", () => {

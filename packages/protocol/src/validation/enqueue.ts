@@ -22,6 +22,7 @@ import { rangeIs, textOf } from "../utf8.js";
 import { checker, payloadTooLarge } from "./fields.js";
 import { batchMemberViolation, followUpFlowViolation, jobFlowViolation } from "./flow.js";
 import { normalizeRelations, relationsFormViolation, relationsViolation } from "./relations.js";
+import { unknownFieldRefusal } from "./unknown-fields.js";
 import { urlViolation } from "./urls.js";
 import {
   decodeRequest,
@@ -194,7 +195,8 @@ function endingViolation(r: EnqueueRequestReader): Violation | undefined {
 
 /** Converts a request whose payload is a raw HTTP body to an ordinary enqueue, and validates the result. */
 export const validateEnqueueWebhook: Validator = (bytes, options = defaultOptions) => {
-  const request = decodeRequest(EnqueueWebhookRequestSchema, bytes);
+  const request =
+    unknownFieldRefusal(EnqueueWebhookRequestSchema, bytes) ?? decodeRequest(EnqueueWebhookRequestSchema, bytes);
   if (isRefusal(request)) return request;
   const { $typeName, payloadJson: body, tags, ...common } = request;
   // Both sizes are checked before the conversion, which takes time and only makes the texts longer.

@@ -3,15 +3,8 @@
 import type { DescField, DescMessage, Message } from "@bufbuild/protobuf";
 import { noRules, type Rules } from "@corvo/gen/corvo/field-rules.js";
 import { lowerAscii } from "../ascii.js";
-import {
-  alternatives,
-  choiceViolation,
-  listViolation,
-  numberViolation,
-  textViolation,
-  unknownFieldViolation,
-} from "./fields.js";
-import { rejectsUnknownFields, rulesOf, type ValidationOptions } from "./validate-request.js";
+import { alternatives, choiceViolation, listViolation, numberViolation, textViolation } from "./fields.js";
+import { rulesOf, type ValidationOptions } from "./validate-request.js";
 import { invalid, missing, tooLarge, type Violation, within } from "./violation.js";
 
 export class FieldLimits {
@@ -56,11 +49,7 @@ export class FieldLimits {
   ): Violation | undefined {
     if (value === undefined) return rules.required ? missing("") : undefined;
     if (field.fieldKind === "map") return undefined;
-    if (field.message !== undefined)
-      return (
-        (rejectsUnknownFields(field) ? unknownFieldViolation(value as Message) : undefined) ??
-        this.fault(field.message, value as Message, logged)
-      );
+    if (field.message !== undefined) return this.fault(field.message, value as Message, logged);
     if (typeof value === "string") {
       if (logged === undefined) return characterViolation(value, rules);
       const bytes = Buffer.from(value);

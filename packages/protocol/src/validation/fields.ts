@@ -1,6 +1,5 @@
 // Checks single values against the options of their fields (`corvo.options.v1.FieldRules`). Each rule is implemented
 // once, here. The generated checks of hot requests call these functions, and so does `FieldLimits` for other requests.
-import { fromBinary, type Message } from "@bufbuild/protobuf";
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
 import type { FieldChecker } from "@corvo/gen/corvo/field-checks.js";
 import type { Rules } from "@corvo/gen/corvo/field-rules.js";
@@ -30,7 +29,6 @@ import {
 /** The argument for the generated functions in `@corvo/gen/corvo/field-checks.js`. */
 export const checker: FieldChecker<ValidationOptions, Violation> = {
   notCanonical,
-  irregular: (schema, bytes) => unknownFieldViolation(fromBinary(schema, bytes)) ?? notCanonical,
   missing,
   within,
   text: textViolation,
@@ -38,16 +36,6 @@ export const checker: FieldChecker<ValidationOptions, Violation> = {
   number: numberViolation,
   list: listViolation,
 };
-
-/**
- * Rejects unknown protobuf fields in the message of a `known_only` field. Elsewhere they are dropped, but a job that
- * lost a part of its `flow` would run without a restriction that its producer asked for.
- */
-export function unknownFieldViolation({ $unknown }: Message): Violation | undefined {
-  if ($unknown === undefined) return undefined;
-  const rule = `has an option that this server does not know (protobuf field ${$unknown[0].no}).`;
-  return aboutField("INVALID_VALUE", "", `${rule} Remove the option, or upgrade the server.`);
-}
 
 /** Throws if a string is not UTF-8, as protobuf-es does. */
 export function mustBeUtf8(buf: Uint8Array, start: number, end: number, field: string): void {

@@ -15,7 +15,6 @@ import * as pb from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { encode, logged, saysOf, words } from "../../test/validation.js";
 import { jobOptionsToJson } from "../job-options-json.js";
-import { checkJsonTexts } from "./checked-json.js";
 import { commandRule } from "./command-rules.js";
 import { validateEnqueue, validateEnqueueBatch } from "./enqueue.js";
 import { FrameCheck } from "./frame.js";
@@ -125,7 +124,7 @@ test("the mode collect needs a size, and an array that fits it", () => {
   expect(collect(2, "[1,2,3]")).toContain("has 3 items, but the size of the sequence is 2");
 });
 
-const $unknown = [{ no: 9, wireType: WireType.Varint, data: Uint8Array.of(1) }];
+const $unknown = [{ no: 999, wireType: WireType.Varint, data: Uint8Array.of(1) }];
 const withUnknownFields = {
   flow: { ...create(FlowSchema), $unknown },
   "flow.sequence": create(FlowSchema, { sequence: { ...create(SequenceSchema, { key: "k" }), $unknown } }),
@@ -135,32 +134,26 @@ const withUnknownFields = {
 test.each(Object.entries({ ...paths, ...followUpPaths }))("an unknown field at %j is rejected", (path, says) => {
   for (const [field, flow] of Object.entries(withUnknownFields)) {
     expect(brief(says(flow))).toBe(`INVALID_VALUE ${path}${field}`);
-    expect(says(flow)).toContain("does not know (protobuf field 9)");
+    expect(says(flow)).toContain("does not know (protobuf field 999)");
   }
 });
 
-test("an unknown field inside a flow is rejected even if other unknown fields are dropped", () => {
-  const plain = { ...create(pb.EnqueueRequestSchema, { queue: "q" }), $unknown: [{ ...$unknown[0], no: 999 }] };
-  const jobs = [plain, { queue: "q", flow: withUnknownFields.flow }];
-  expect(enqueueBatch({ jobs: [plain] })).toBe("encoded again");
-  expect(brief(enqueueBatch({ jobs }))).toBe("INVALID_VALUE jobs[1].flow");
-
-  const steps = checkJsonTexts(pb.EnqueueBatchRequestSchema, encode(pb.EnqueueBatchRequestSchema, { jobs }));
-  let step = steps.next();
-  while (!step.done) step = steps.next();
-  expect(validateEnqueueBatch(step.value.request)).toMatchObject({ field: "jobs[1].flow" });
-
+test("an unknown field costs a frame only the item that has it", () => {
   const check = new FrameCheck();
-  const enqueues = [{ queue: "q", payloadJson: " " }, jobs[1]] as pb.LifecycleEnqueueItem[];
-  check.check(encode(pb.LifecycleStreamRequestSchema, { enqueues }));
-  expect(check.rejectedEnqueues).toEqual([1]);
+  const enqueues = [
+    { queue: "q", payloadJson: " " },
+    { queue: "q", flow: withUnknownFields.flow },
+  ];
+  const acks = [{ ...create(pb.AckBatchItemSchema, { jobId }), $unknown }, { jobId }];
+  check.check(encode(pb.LifecycleStreamRequestSchema, { enqueues: enqueues as pb.LifecycleEnqueueItem[], acks }));
+  expect([check.rejectedEnqueues, check.rejectedAcks]).toEqual([[1], [0]]);
 });
 
-test("an unknown field is rejected in a report, but dropped from a heartbeat", () => {
+test("an unknown field is rejected in a report and in a heartbeat", () => {
   const limits = [{ ...create(LimitReportSchema, { name: "a" }), $unknown }];
   expect(brief(saysOf(pb.AckRequestSchema, worker.validateAck)({ jobId, limits }))).toBe("INVALID_VALUE limits[0]");
-  const jobs = { [jobId]: { ...create(pb.HeartbeatJobUpdateSchema), $unknown: [{ ...$unknown[0], no: 999 }] } };
-  expect(saysOf(pb.HeartbeatRequestSchema, validateHeartbeat)({ jobs })).toBe("encoded again");
+  const jobs = { [jobId]: { ...create(pb.HeartbeatJobUpdateSchema), $unknown } };
+  expect(brief(saysOf(pb.HeartbeatRequestSchema, validateHeartbeat)({ jobs }))).toBe("INVALID_VALUE jobs");
 });
 
 test("a field that appears twice inside a flow is logged once", () => {

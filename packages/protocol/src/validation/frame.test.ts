@@ -131,11 +131,9 @@ describe("frames", () => {
     expect((many as { acks: number[] }).acks).toHaveLength(10_001);
   });
 
-  test("unknown fields go, also together with bad items; white space is absent", () => {
-    const frame = Buffer.concat([
-      encode({ requestId: 4n, acks: [{}], enqueues: [{ queue: "q", payloadJson: " " }] }),
-      Buffer.from("a03f01", "hex"),
-    ]);
+  test("an unknown field rejects the frame; white space is absent, also together with bad items", () => {
+    const frame = encode({ requestId: 4n, acks: [{}], enqueues: [{ queue: "q", payloadJson: " " }] });
+    expect(say(Buffer.concat([frame, Buffer.from("a03f01", "hex")]))).toContain("(protobuf field 1012)");
     expect(say(frame)).toMatchObject({
       same: false,
       error: "ack: job_id is required",
@@ -175,7 +173,7 @@ describe("frames", () => {
         }),
         fc.boolean(),
         (frame, odd) => {
-          const bytes = odd ? Buffer.concat([encode(frame), Buffer.from("a03f01", "hex")]) : encode(frame);
+          const bytes = odd ? Buffer.concat([encode(frame), Buffer.from("08010801", "hex")]) : encode(frame);
           const verdict = say(bytes);
           if (typeof verdict === "string") throw new Error(verdict);
           if (!odd) {

@@ -1,5 +1,6 @@
 // Validates the frames of a lifecycle stream. A frame combines acknowledgements, a fetch and new jobs. Unlike other
 // requests, it is not rejected as a whole: its invalid parts are removed and reported, and the rest is logged.
+import type { DescMessage } from "@bufbuild/protobuf";
 import { putInt32, putRange, putUint32, putUint64Parts, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { FetchRequestRules, LifecycleStreamRequestRules, noRules } from "@corvo/gen/corvo/field-rules.js";
 import {
@@ -10,12 +11,18 @@ import {
   QueueSelectorReader,
   QueueSetReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { LifecycleStreamRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  AckBatchItemSchema,
+  LifecycleEnqueueItemSchema,
+  LifecycleStreamRequestSchema,
+  QueueSetSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits } from "../limits.js";
 import { isRefusal, type Refusal } from "../refusal.js";
 import { listedJobViolation } from "./enqueue.js";
 import { listViolation, mustBeUtf8, numberViolation, textViolation } from "./fields.js";
 import { normalizeRelations } from "./relations.js";
+import { unknownFieldRefusal, unknownFieldViolation } from "./unknown-fields.js";
 import { defaultOptions, malformed, rewrite, type ValidationOptions } from "./validate-request.js";
 import { aboutField, notCanonical, refusalOf, tooLarge, type Violation, violation, within } from "./violation.js";
 import { ackItemViolation } from "./worker-requests.js";
@@ -62,7 +69,7 @@ export class FrameCheck {
     if (this.rejectedEnqueues.length > 0) this.rejectedEnqueues = [];
   }
 
-  /** Validates a frame. Returns an error only if the bytes are not a valid message. */
+  /** Validates a frame. Returns an error only if it is malformed, or has an unknown field outside of its parts. */
   check(bytes: Uint8Array, options: ValidationOptions = defaultOptions): Refusal | undefined {
     this.bytes = bytes;
     try {
@@ -70,15 +77,16 @@ export class FrameCheck {
     } catch (error) {
       return malformed(LifecycleStreamRequestSchema, error);
     }
-    // The frame has unknown fields or blank JSON, so it is encoded in canonical form and checked again.
+    // The frame has repeated fields or blank JSON, so it is encoded in canonical form and checked again.
     const again = rewrite(LifecycleStreamRequestSchema, bytes, (message) =>
       message.enqueues.forEach(normalizeRelations),
     );
     if (isRefusal(again)) return again;
     this.bytes = again;
-    if (!this.inspect(options))
-      throw new Error("corvo.v1.LifecycleStreamRequest: still not canonical after it was encoded again");
-    return this.without();
+    if (this.inspect(options)) return this.without();
+    const unknown = unknownFieldRefusal(LifecycleStreamRequestSchema, again);
+    if (unknown !== undefined) return unknown;
+    throw new Error("corvo.v1.LifecycleStreamRequest: still not canonical after it was encoded again");
   }
 
   /** Checks all parts of the frame. Returns false if it is not canonical and must be encoded again. */
@@ -123,7 +131,7 @@ export class FrameCheck {
     }
     for (let i = 0; i < r.acksCount; i++) {
       const ack = item.read(r.buf, r.acksStart[i], r.acksEnd[i]);
-      const fault = ackItemViolation(ack, options);
+      const fault = orUnknownField(ackItemViolation(ack, options), AckBatchItemSchema, r, r.acksStart[i], r.acksEnd[i]);
       if (fault === notCanonical) return false;
       if (fault === undefined) continue;
       this.rejectedAcks.push(i);
@@ -148,7 +156,8 @@ export class FrameCheck {
     let dependencies = 0;
     for (let i = 0; i < r.enqueuesCount; i++) {
       dependencies += job.read(r.buf, r.enqueuesStart[i], r.enqueuesEnd[i]).dependsOnCount;
-      const fault = listedJobViolation(job, dependencies, options);
+      const found = listedJobViolation(job, dependencies, options);
+      const fault = orUnknownField(found, LifecycleEnqueueItemSchema, r, r.enqueuesStart[i], r.enqueuesEnd[i]);
       if (fault === notCanonical) return false;
       if (job.dependsOnCount > 0) this.dependsOn = true;
       if (job.traceparentEnd > job.traceparentStart) this.hasTraceContexts = true;
@@ -204,6 +213,17 @@ export class FrameCheck {
   }
 }
 
+/** Replaces `notCanonical` with an error if the item has an unknown field, so that only this item is rejected. */
+function orUnknownField(
+  found: Violation | undefined,
+  type: DescMessage,
+  { buf }: LifecycleStreamRequestReader,
+  start: number,
+  end: number,
+): Violation | undefined {
+  return found === notCanonical ? (unknownFieldViolation(type, buf.subarray(start, end)) ?? found) : found;
+}
+
 /** Checks a frame with `watch_leases`. Such a frame waits, so it would delay the response to any other work. */
 function watchViolation(r: LifecycleStreamRequestReader, options: ValidationOptions): Violation | undefined {
   if (r.acksCount + r.enqueuesCount > 0 || r.fetchCount !== 0 || r.cancelFetchEnd > r.cancelFetchStart)
@@ -249,6 +269,8 @@ function queueSetViolation(r: LifecycleStreamRequestReader, options: ValidationO
     return textViolation(buf, idStart, idEnd, "queue_set_id", LifecycleStreamRequestRules.queueSetId, options);
   if (end - start > limits.queueSetBytesMax)
     return tooLarge("queue_set", end - start, "bytes", limits.queueSetBytesMax);
+  const unknown = unknownFieldViolation(QueueSetSchema, buf.subarray(start, end));
+  if (unknown !== undefined) return within("queue_set", unknown);
   const field = "queue_set.selectors";
   const { selectorsCount: count, selectorsStart, selectorsEnd } = new QueueSetReader().read(buf, start, end);
   if (count === 0) return violation("REQUIRED", field, "A queue set needs at least one queue or pattern.");

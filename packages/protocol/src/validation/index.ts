@@ -7,6 +7,7 @@ export * from "./frame.js";
 export * from "./heartbeat.js";
 export { retryViolation } from "./message-rules.js";
 export { convertedRefusal, hasRawRelations, relationsInSteps } from "./relations-in-steps.js";
+export { unknownFieldRefusal } from "./unknown-fields.js";
 export { parseHttpUrl, urlViolation } from "./urls.js";
 export { defaultOptions, type ValidationOptions, type ValidRequest } from "./validate-request.js";
 export { refusalOf } from "./violation.js";

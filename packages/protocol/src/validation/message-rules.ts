@@ -27,6 +27,7 @@ import { requestHash } from "../request-id.js";
 import { belongsToRequest, callbackWithoutQueue, validateEnqueue } from "./enqueue.js";
 import { FieldLimits } from "./field-limits.js";
 import { followUpFlowViolation } from "./flow.js";
+import { unknownFieldRefusal } from "./unknown-fields.js";
 import { urlViolation } from "./urls.js";
 import { decodeRequest, defaultOptions, type ValidationOptions, type Validator } from "./validate-request.js";
 import { aboutField, conflict, invalid, refusalOf, tooLarge, type Violation, violation, within } from "./violation.js";
@@ -36,7 +37,7 @@ const fieldLimits = new FieldLimits();
 /** Returns the validator for a command's request. */
 export function messageValidator(schema: DescMessage): Validator {
   return (bytes, options = defaultOptions) => {
-    const message = decodeRequest(schema, bytes);
+    const message = unknownFieldRefusal(schema, bytes) ?? decodeRequest(schema, bytes);
     if (isRefusal(message)) return message;
     const found = fieldLimits.fault(schema, message, options) ?? messageRules.get(schema)?.(message, options);
     if (found !== undefined) return refusalOf(found);

@@ -51,15 +51,14 @@ test("a valid request says what later steps ask about it", () => {
   ).toEqual({ ...plain, hashed: 16 });
 });
 
-test("a message with unknown fields and too many parts is not decoded", () => {
+test("a message that is not canonical and has too many parts is not decoded", () => {
   const field = (number: number, length: number) => Buffer.from([...varint(number * 8 + 2), ...varint(length)]);
   const varint = (n: number): number[] => (n < 128 ? [n] : [(n & 127) | 128, ...varint(n >>> 7)]);
-  const unknown = field(2000, 0);
+  const repeated = Buffer.concat([field(116, 0), field(116, 0)]);
   const steps = Buffer.alloc(2 * 20_000, field(1, 0));
   const tooMany = { message: "The request has a list of more than 10000 messages. Split it into several requests." };
-  const enqueue = Buffer.concat([field(116, steps.length), steps, unknown]);
+  const enqueue = Buffer.concat([field(116, steps.length), steps, repeated]);
   expect(validation.validateEnqueue(enqueue)).toMatchObject(tooMany);
-  expect(validation.validateHeartbeat(Buffer.concat([steps, unknown]))).toMatchObject(tooMany);
   expect(validation.validateHeartbeat(steps)).toMatchObject({
     message: 'The field "jobs" has 20000 entries, but the limit is 10000. Send fewer entries.',
   });

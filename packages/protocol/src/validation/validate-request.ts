@@ -1,6 +1,6 @@
 // The common steps of validating a request before it is written to the log. The log must contain only canonical bytes:
-// no unknown or repeated fields, no blank JSON and no overlong text. Otherwise a later version of the server could give
-// an unknown field a meaning, and replay the log differently.
+// no repeated fields, no blank JSON and no overlong text. A request with an unknown field is rejected, so a later version
+// of the server cannot give that field a meaning and replay the log differently.
 import {
   type DescField,
   type DescMessage,
@@ -20,6 +20,7 @@ import { isRefusal, type Refusal, refuse } from "../refusal.js";
 import { requestHash } from "../request-id.js";
 import { textOf } from "../utf8.js";
 import type { CheckedJson } from "./checked-json.js";
+import { unknownFieldRefusal } from "./unknown-fields.js";
 import { notCanonical, refusalOf, type Violation } from "./violation.js";
 
 export interface ValidationOptions {
@@ -102,23 +103,21 @@ export function hotValidator<R extends RequestReader, Desc extends DescMessage>(
   return (bytes, options = defaultOptions) => {
     const first = validate(bytes, options);
     if (first !== undefined) return first;
-    const canonical = rewrite(schema, bytes, (message) => normalize?.(message, options));
+    const canonical =
+      unknownFieldRefusal(schema, bytes) ?? rewrite(schema, bytes, (message) => normalize?.(message, options));
     const second = isRefusal(canonical) ? canonical : validate(canonical, options);
     if (second === undefined) throw new Error(`${schema.typeName} is still not canonical after it was encoded again`);
     return second;
   };
 }
 
-/**
- * Decodes a request without its unknown fields and blank JSON, and truncates text as the field options ask. Unknown
- * fields inside a `known_only` field are kept, so that the checks can reject them.
- */
+/** Decodes a request without its blank JSON, and truncates text as the field options ask. It keeps unknown fields. */
 export function decodeRequest<Desc extends DescMessage>(schema: Desc, bytes: Uint8Array): MessageShape<Desc> | Refusal {
   const refusal = partsRefusal(schema, bytes);
   if (refusal !== undefined) return refusal;
   try {
     const message = fromBinary(schema, bytes);
-    normalizeFields(schema, message, false);
+    normalizeFields(schema, message);
     return message;
   } catch (error) {
     return malformed(schema, error);
@@ -141,8 +140,7 @@ export function rewrite<Desc extends DescMessage>(
   }
 }
 
-function normalizeFields(schema: DescMessage, message: Message, keepsUnknown: boolean): void {
-  if (!keepsUnknown && message.$unknown !== undefined) delete message.$unknown;
+function normalizeFields(schema: DescMessage, message: Message): void {
   const values = message as unknown as Record<string, unknown>;
   // Items of a frame have the fields of an EnqueueRequest, whose options apply to them.
   const { fields } = schema.name === "LifecycleEnqueueItem" ? EnqueueRequestSchema : schema;
@@ -151,7 +149,7 @@ function normalizeFields(schema: DescMessage, message: Message, keepsUnknown: bo
     if (!value) continue;
     if (field.message !== undefined) {
       const nested = field.fieldKind === "message" ? [value] : Object.values(value);
-      for (const one of nested) normalizeFields(field.message, one, rejectsUnknownFields(field));
+      for (const one of nested) normalizeFields(field.message, one);
     } else if (typeof value === "string") {
       const rules = rulesOf(field);
       if (isCheckedJson(rules) && isBlankText(value)) values[field.localName] = "";
@@ -167,14 +165,6 @@ export function rulesOf(field: DescField): FieldRules {
   let rules = rulesByField.get(field);
   if (rules === undefined) rulesByField.set(field, (rules = getOption(field, fieldOption)));
   return rules;
-}
-
-/**
- * Reports whether unknown protobuf fields in a field's message are an error. The updates of a heartbeat, which are the
- * only map with `known_only`, are exempt, so that a newer worker keeps its leases on an older server.
- */
-export function rejectsUnknownFields(field: DescField): boolean {
-  return rulesOf(field).knownOnly && field.fieldKind !== "map";
 }
 
 /** Reports whether the server checks that a field contains valid JSON. */

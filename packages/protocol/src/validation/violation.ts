@@ -69,8 +69,8 @@ function quotedPath(path: string): string {
 }
 
 /**
- * A check returns this marker if the bytes must not be logged as they are, for example because they have unknown
- * fields. The caller then encodes the request again and repeats the check, so clients never see the marker.
+ * A check returns this marker if the bytes must not be logged as they are, because a field is repeated, blank or
+ * unknown. The caller rejects an unknown field, and otherwise encodes the request again and repeats the check.
  */
 export const notCanonical = violation("INTERNAL", "", "The request is not in canonical form.");
 

@@ -110,8 +110,23 @@ function isAudited({ action, caller, daily }: RawAccess): boolean {
   return action !== "read" && caller !== Caller.worker && !daily;
 }
 
+const checkedMethods = new WeakMap<DescMethod, boolean>();
+
 /**
- * Reports whether a method rejects unknown fields at every depth of its request. Audited methods do, because a
+ * Reports whether a method must not ignore an unknown field silently. That is so for all of Corvo's own methods, except
+ * those that a newer node calls on an older one.
+ */
+export function checksUnknownFields(method: DescMethod, extensions: AccessExtensions): boolean {
+  let isChecked = checkedMethods.get(method);
+  if (isChecked === undefined) {
+    const rules = optionOf<RestMethodRules>(method, extensions.method);
+    checkedMethods.set(method, (isChecked = method.parent.typeName.startsWith("corvo.v1.") && !rules?.ignoresUnknown));
+  }
+  return isChecked;
+}
+
+/**
+ * Reports whether a method rejects unknown fields at every depth of its request, even in JSON. Audited methods do, because a
  * misspelled restriction would make them change more than the caller intended. codeQ's API keeps its own rules.
  */
 export function isStrictMethod(method: DescMethod, extensions: AccessExtensions): boolean {

@@ -14,10 +14,11 @@ import {
 } from "@bufbuild/protobuf";
 import { limits, manyPartsRefusal } from "@corvo/protocol";
 import { type Call, canceled, RpcError, rejected } from "../calls/handler.js";
-import { isStrictMethod } from "../descriptors/access.js";
+import { checksUnknownFields, isStrictMethod } from "../descriptors/access.js";
 import { extensions } from "../descriptors/extensions.js";
 import { uncountedBytesMax } from "../limits/memory-budget.js";
 import { Turn } from "../limits/turn.js";
+import { warningHeader } from "../rest/ignored-input.js";
 import { convertInTurns } from "./conversion-queue.js";
 import { type DecodePart, decodeInParts, shortJsonBytesMax } from "./decode-in-parts.js";
 import { jsonSteps } from "./encode-in-steps.js";
@@ -43,7 +44,10 @@ const excessText: Record<JsonExcess, string> = {
 /** Converts between the format on the wire and the binary protobuf of the handlers. */
 export interface MessageCodec {
   /** Decodes a request. Returns a promise for a long JSON text, which is decoded in parts. */
-  request(wire: Uint8Array, call?: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
+  request(
+    wire: Uint8Array,
+    call?: Pick<Call, "aborted" | "principal"> & Partial<Pick<Call, "addHeader">>,
+  ): Uint8Array | Promise<Uint8Array>;
   /** Encodes one response of a stream. The caller may reuse `binary` as soon as this returns. */
   streamResponse(binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Uint8Array | Promise<Uint8Array>;
   /** Encodes a call's only response. Returns a promise for a long message, which is converted in steps. */
@@ -80,10 +84,17 @@ function fitsTurn(bytes: number): boolean {
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 /**
- * Returns the codec for protobuf's JSON mapping. It ignores unknown fields (but see known-fields.ts), accepts
- * both spellings of a name, and writes lowerCamelCase.
+ * Returns the codec for protobuf's JSON mapping. It accepts both spellings of a name, and writes lowerCamelCase.
+ *
+ * As in REST, unknown fields and enum values get a `Corvo-Warning`, because clients of Corvo 0.3 may send some. They are
+ * an error on a strict server, in the places that known-fields.ts checks, and on a stream, whose headers may be gone.
  */
-export function jsonCodec(method: DescMethod, registry: Registry | undefined, valueBytesMax?: number): MessageCodec {
+export function jsonCodec(
+  method: DescMethod,
+  registry: Registry | undefined,
+  valueBytesMax?: number,
+  isStrictServer = false,
+): MessageCodec {
   const toJsonBytes = (binary: Uint8Array): Uint8Array =>
     Buffer.from(toJsonString(method.output, fromBinary(method.output, binary), { registry }), "utf8");
   const longResponse = async (binary: Uint8Array, call: Pick<Call, "aborted" | "principal">): Promise<Uint8Array> => {
@@ -92,29 +103,47 @@ export function jsonCodec(method: DescMethod, registry: Registry | undefined, va
     if (json === undefined) throw canceled();
     return json;
   };
-  const isStrict = isStrictMethod(method, extensions);
+  const isChecked = checksUnknownFields(method, extensions);
+  const isStream = method.methodKind === "client_streaming" || method.methodKind === "bidi_streaming";
+  const isStrict = isStrictMethod(method, extensions) || (isChecked && (isStrictServer || isStream));
   const check = messageCheck(method.input, isStrict);
-  const decode = (wire: Uint8Array, firstItem: number, lists?: ListCounter): Uint8Array => {
+  const toMessage = (json: JsonValue, warn: (text: string) => void) => {
+    try {
+      return fromJson(method.input, json, { ignoreUnknownFields: !isStrict && !isChecked, registry });
+    } catch (cause) {
+      if (isStrict || !isChecked) throw cause;
+      const message = fromJson(method.input, json, { ignoreUnknownFields: true, registry });
+      // The library's message ends with the name of the first unknown field or value.
+      const what = (cause as Error).message.split("from JSON: ").at(-1)!;
+      warn(`ignored input: ${what.slice(0, 200).replaceAll(/[^ -~]/g, "?")}`);
+      return message;
+    }
+  };
+  const decode = (wire: Uint8Array, firstItem: number, warn: (text: string) => void, lists?: ListCounter) => {
     const excess = jsonExcess(wire);
     if (excess !== undefined) throw new RpcError("invalid_argument", "", excessText[excess]);
     try {
       const json = JSON.parse(utf8.decode(wire)) as JsonValue;
       lists?.count(method.input, json);
       if (check !== undefined) checkJson(check, json, "", firstItem);
-      const message = fromJson(method.input, json, { ignoreUnknownFields: !isStrict, registry });
-      return toBinary(method.input, message);
+      return toBinary(method.input, toMessage(json, warn));
     } catch (cause) {
       throw unreadable(cause);
     }
   };
   return {
     request(wire, call) {
-      if (wire.length <= shortJsonBytesMax) return decode(wire, 0);
+      let hasWarned = false;
+      const warn = (text: string): void => {
+        if (!hasWarned) call?.addHeader?.(warningHeader, text);
+        hasWarned = true;
+      };
+      if (wire.length <= shortJsonBytesMax) return decode(wire, 0, warn);
       const turn = new Turn(call?.principal, () => {
         if (call?.aborted) throw canceled();
       });
       const lists = new ListCounter();
-      const decodePart: DecodePart = (part, firstItem) => decode(part, firstItem, lists);
+      const decodePart: DecodePart = (part, firstItem) => decode(part, firstItem, warn, lists);
       return decodeInParts(method.input, wire, decodePart, turn, valueBytesMax);
     },
     streamResponse: (binary, call) =>
@@ -162,6 +191,7 @@ export class Codecs {
   constructor(
     private readonly registry: Registry | undefined,
     private readonly valueBytesMax: number,
+    private readonly isStrict: boolean,
   ) {}
 
   /**
@@ -178,7 +208,10 @@ export class Codecs {
     if (!json) return binaryCodec;
     let codec = this.#json.get(method);
     if (codec === undefined)
-      this.#json.set(method, (codec = withFewParts(method, jsonCodec(method, this.registry, this.valueBytesMax))));
+      this.#json.set(
+        method,
+        (codec = withFewParts(method, jsonCodec(method, this.registry, this.valueBytesMax, this.isStrict))),
+      );
     return codec;
   }
 }

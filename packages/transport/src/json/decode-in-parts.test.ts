@@ -11,10 +11,11 @@ const decode = async (method: DescMethod, text: string): Promise<Uint8Array> =>
 
 const payload = 'ä \\u00e4 \\" ] } , '.repeat(20);
 const jobs = Array.from({ length: 900 }, (_, i) => `{"queue": "q${i}", "payloadJson":"${payload}", "x":[1,{}]}`);
+const known = jobs.map((job) => job.replace(', "x":[1,{}]', ""));
 
 it.each([
   ["a batch", enqueueBatch, `{"unknown":[[],{}] ,"jobs" : [ ${jobs.join(" , ")} ]}`],
-  ["a frame", streamLifecycle, `{"requestId":"7","queues":["a","b"],"fetch_count":3,"acks":[],"enqueues":[${jobs}]}`],
+  ["a frame", streamLifecycle, `{"requestId":"7","queues":["a","b"],"fetch_count":3,"acks":[],"enqueues":[${known}]}`],
   ["a long text", enqueue, `{"queue":"q","payloadJson":"${payload.repeat(300)}","agent":{"maxIterations":3}}`],
 ] as const)("makes of %s what protobuf makes of it", async (_name, method, text) => {
   expect(text.length).toBeGreaterThan(100_000);
@@ -104,7 +105,8 @@ it.each([
 
 it("takes long lists of the message itself, in unknown members, and in payloads", async () => {
   const list = texts(30_000);
-  const job = `{"unknown":${list},"payloadJson":${JSON.stringify(list)}}`;
+  const job = `{"payloadJson":${JSON.stringify(list)}}`;
+  expect(await decode(enqueueBatch, `{"jobs":[{"unknown":${list}}]}`)).toHaveLength(2);
   const message = await decode(streamLifecycle, `{"queues":${list},"enqueues":[${job}]}`);
   expect(fromBinary(streamLifecycle.input, message)).toMatchObject({
     queues: { length: 30_000 },

@@ -1,12 +1,13 @@
 // Handles Subscribe, which streams events in log order from a given position.
 import { create, toBinary } from "@bufbuild/protobuf";
 import { SubscribeEventSchema, SubscribeRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { unknownFieldRefusal } from "@corvo/protocol";
 import { type MessageSink, rejected, type ServerStreamHandler } from "@corvo/transport";
 import { principalOf } from "../../auth/principal.js";
 import { envelopeBytes } from "../../features/events/encode.js";
 import { checkQuery, EventFilter, eventViewOf, filterWarning } from "../../features/events/filter.js";
 import { setLogIndex } from "../../rpc/index-waits.js";
-import { decode } from "../../util/messages.js";
+import { decode, toRpcError } from "../../util/messages.js";
 import type { NativeDeps } from "./deps.js";
 
 /** The empty event that serves as a keepalive, as in Corvo 0.3. */
@@ -31,6 +32,8 @@ export function subscribeHandler(deps: NativeDeps): ServerStreamHandler {
           "TOO_LARGE",
           `The event filter is larger than the limit of ${filterBytesMax} bytes. Use a shorter filter.`,
         );
+      const unknown = unknownFieldRefusal(SubscribeRequestSchema, request);
+      if (unknown !== undefined) throw toRpcError(unknown);
       const view = eventViewOf(principalOf(call));
       const query = checkQuery(decode(SubscribeRequestSchema, request), view);
       const warning = filterWarning(query);

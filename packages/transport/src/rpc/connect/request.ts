@@ -112,7 +112,7 @@ export class ConnectRequest {
 
   #check(message: Uint8Array): void {
     // JSON messages are checked by their codec.
-    if (!this.format.type.json) checkMessage(this.route.method, message);
+    if (!this.format.type.json) checkMessage(this.route, message);
   }
 
   /**
