@@ -105,7 +105,8 @@
     - { taken: { event: ran, key: "${job.id}/1/charge" }, gives: { count: 1 } }
     - { taken: { event: ran }, gives: { count: 2 } }
     - { retry: { id: $job.id }, fails: WRONG_STATE }
-    - previewRetry: { id: $job.id, fromStep: ship }
+    - { retry: { id: $job.id, fromStep: ship }, fails: WRONG_STATE }
+    - previewRetry: { id: $job.id, fromStep: ship, force: true }
       gives:
         repeatedSteps: [{ name: ship, state: failed, newKey: true }, { name: refund, kind: run, newKey: true }]
         keptSteps: [{ name: charge, state: completed }]

@@ -89,7 +89,8 @@ test("a refunded order needs a choice, and the operator sees which steps run aga
     { message: expect.stringContaining("no stock. A plain retry"), remedy: `corvo job steps ${id}` },
   ]);
 
-  expect((await corvo(`retry ${id} --from-step ship --dry-run`)).out).toContain(
+  expect((await corvo(`retry ${id} --from-step ship`)).err).toContain('would rely on step "charge"');
+  expect((await corvo(`retry ${id} --from-step ship --force --dry-run`)).out).toContain(
     "  Run again with a new key: ship (failed), refund (completed)\n  Kept: charge (completed)\n  If a later step has undone",
   );
   const answer = (typed: string) =>

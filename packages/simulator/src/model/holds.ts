@@ -98,15 +98,9 @@ export function repetitionHold(
   {
     changesCourse = false,
     hasOutdatedChild = false,
-    undoneStep,
     overtakenCall,
-  }: { changesCourse?: boolean; hasOutdatedChild?: boolean; undoneStep?: string; overtakenCall?: string } = {},
+  }: { changesCourse?: boolean; hasOutdatedChild?: boolean; overtakenCall?: string } = {},
 ): Omit<Hold, "id"> | undefined {
-  if (undoneStep)
-    return {
-      kind: "repetition",
-      reason: `the job would rely on step "${undoneStep}", which a later step may have undone`,
-    };
   if (overtakenCall)
     return {
       kind: "repetition",

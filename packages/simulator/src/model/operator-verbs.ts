@@ -16,7 +16,7 @@ import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { idempotencyLock, type Job, priorityOf, type State } from "./state.js";
-import { findStep, needsFromStep, rewindSteps } from "./steps.js";
+import { findStep, keepsUndoneWork, needsFromStep, rewindSteps } from "./steps.js";
 import { abandonsUndo, replacesOvertakenChild } from "./unfinished-undos.js";
 import { ended, revived } from "./workflows.js";
 
@@ -94,7 +94,7 @@ export function retryFinishedJob(state: State, job: Job, command: CommandOf<Plai
     return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
   const isUnsafe =
     command.fromStep || command.fromStart
-      ? abandonsUndo(job, command) || replacesOvertakenChild(job, command)
+      ? abandonsUndo(job, command) || replacesOvertakenChild(job, command) || keepsUndoneWork(job, command)
       : needsFromStep(job);
   if ((isUnsafe && !command.keepSteps && !command.force) || !undosAllowRetry(job, command))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };

@@ -69,7 +69,7 @@ export function rollbackAckRefusal(job: Job): Outcome | undefined {
 
 /** Starts a running job's rollback if it needs one, and reports whether it did. A cancelled job has no `error`. */
 export function startRollback(state: State, job: Job, error?: string): boolean {
-  const isBetweenUndos = hasCallerWithUndo(state, job) && callsThatMayRollBack(state, job).length > 0;
+  const isBetweenUndos = hasCallerWithUndo(state, job) && callsThatMayAct(state, job).length > 0;
   if (rollbackOf(job) || (stepsToUndo(job).length === 0 && !isBetweenUndos)) return false;
   job.resumes = true;
   addRollback(state, job, error);
@@ -80,6 +80,14 @@ export function callsThatMayRollBack(state: State, job: Job, orChildren = true):
   return inOrderOfChange(job.steps).filter((step) => {
     const child = (isOpen(step) || isWithdrawn(step)) && endsWithChild(step) && state.jobs.get(step.childJobId);
     return child && !ended(child) && (child.hadUndo || (orChildren && child.steps.some(endsWithChild)));
+  });
+}
+
+/** Returns the calls whose children can act after they were cancelled. */
+export function callsThatMayAct(state: State, job: Job): Step[] {
+  return inOrderOfChange(job.steps).filter((step) => {
+    const child = (isOpen(step) || isWithdrawn(step)) && endsWithChild(step) && state.jobs.get(step.childJobId);
+    return child && !ended(child) && (child.state === "active" || child.steps.length > 0 || child.hadUndo);
   });
 }
 

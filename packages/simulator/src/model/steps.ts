@@ -23,6 +23,7 @@ import { originOf, reopenStep } from "./continuation.js";
 import { isQuestion, noteIntervention, questionHold } from "./holds.js";
 import {
   blocksRollback,
+  callsThatMayAct,
   callsThatMayRollBack,
   hasCallerWithUndo,
   hasUndosLeft,
@@ -200,7 +201,9 @@ const wasLeftOpen = (step: Step): boolean => step.state === "cancelled" && step.
 export function reportToParent(state: State, child: Job, outcome: JobOutcome, result: string, error = ""): void {
   const isBelowUndo = hasCallerWithUndo(state, child);
   if (outcome !== "succeeded" && (child.isForced || isBelowUndo))
-    for (const call of callsThatMayRollBack(state, child, isBelowUndo || child.hadUndo === true))
+    for (const call of isBelowUndo
+      ? callsThatMayAct(state, child)
+      : callsThatMayRollBack(state, child, child.hadUndo === true))
       markBlocking(child, call);
   const wasUndoing = outcome === "failed" && isUndoing(child);
   const wasRollingBack = outcome === "failed" && isRollbackUnfinished(child);
@@ -272,14 +275,18 @@ export function needsFromStep(job: Job): boolean {
   return job.state === "dead" || !job.steps.some(isCancelledLater);
 }
 
-/**
- * Removes the steps that a retry of a finished job runs again, except that a call continues its child unless the operator
- * has asked for a new one. The signals that they had taken become unread. It returns what may need a reviewer.
- */
-export function rewindSteps(
-  state: State,
+type RetryOptions = Partial<{
+  fromStep: string;
+  fromStart: boolean;
+  keepSteps: boolean;
+  force: boolean;
+  rollsBack: boolean;
+}>;
+
+/** Selects the steps that a retry repeats, and the cancelled ones that it continues. */
+function selectSteps(
   job: Job,
-  { fromStep = "", fromStart = false, keepSteps = false, force = false, rollsBack = false },
+  { fromStep = "", fromStart = false, keepSteps = false, force = false, rollsBack = false }: RetryOptions,
 ) {
   const from = findStep(job, fromStep);
   const isRepeated = (step: Step): boolean => {
@@ -291,19 +298,35 @@ export function rewindSteps(
     if (from) return step === from || (!keepSteps && (follows(step, from) || isPartOfRollback(step)));
     return isUnhandledFailure(job, step);
   };
-  const isUnfinishedCall = ({ childJobId, state }: Step): boolean => childJobId !== "" && state !== "completed";
   const isCancelling = !rollsBack && staysCancelling(job, from, fromStart, keepSteps);
-  const work = job.steps.filter(({ kind, state }) => state === "completed" && (kind === "run" || kind === "call"));
-  const continuesUndo = rollbackOf(job) ? blocksRollback : isFailedUndo;
   const isContinued = (step: Step): boolean =>
     isCancelling || rollsBack
       ? (wasLeftOpen(step) && !isJobCancelled(step) && !(force && rollbackOf(job) && blocksRollback(step))) ||
         (!rollsBack && !rollbackOf(job) && isFailedUndo(step))
       : wasLeftOpen(step);
   const runsAgain = (step: Step): boolean => isRepeated(step) || isContinued(step);
-  const setbacks = (from && !keepSteps ? job.steps.filter(runsAgain) : [])
+  return { from, isCancelling, isRepeated, isContinued, runsAgain };
+}
+
+/** Reports whether a retry from a step repeats a setback and the work after it, but keeps work from before it. */
+export function keepsUndoneWork(job: Job, options: RetryOptions): boolean {
+  const { from, runsAgain } = selectSteps(job, options);
+  const work = job.steps.filter(({ kind, state }) => state === "completed" && (kind === "run" || kind === "call"));
+  const setbacks = (from ? job.steps.filter(runsAgain) : [])
     .map(setbackVersion)
     .filter((version) => work.some((one) => runsAgain(one) && !isUndo(one) && one.afterVersion >= version));
+  return work.some((one) => !runsAgain(one) && one.finishedVersion < Math.max(...setbacks));
+}
+
+/**
+ * Removes the steps that a retry of a finished job runs again, except that a call continues its child unless the operator
+ * has asked for a new one. The signals that they had taken become unread. It returns what may need a reviewer.
+ */
+export function rewindSteps(state: State, job: Job, options: RetryOptions) {
+  const { fromStart = false, keepSteps = false, force = false } = options;
+  const { from, isCancelling, isRepeated, isContinued, runsAgain } = selectSteps(job, options);
+  const isUnfinishedCall = ({ childJobId, state }: Step): boolean => childJobId !== "" && state !== "completed";
+  const continuesUndo = rollbackOf(job) ? blocksRollback : isFailedUndo;
   const startsOver = (fromStart || from !== undefined) && !keepSteps;
   const losesKey = (step: Step): boolean =>
     startsOver && step.kind === "run" && step.state === "cancelled" && runsAgain(step) && mayBeVoided(job, step);
@@ -314,8 +337,6 @@ export function rewindSteps(
     overtakenCall: overtakenCalls(job).find(
       (call) => runsUndo && precedesSetbacks(call) && isContinued(call) && !isRepeated(call),
     )?.name,
-    undoneStep: inOrderOfChange(work).findLast((one) => !runsAgain(one) && one.finishedVersion < Math.max(...setbacks))
-      ?.name,
     changesCourse: job.steps.some(
       (one) =>
         losesKey(one) ||

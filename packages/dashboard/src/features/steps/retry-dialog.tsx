@@ -72,6 +72,7 @@ export function RetryDialog({ jobId, state, from = {}, onClose }: RetryDialogPro
             onChange={(event) => setChoice({ ...choice, force: event.target.checked })}
           />
           I have checked that nothing is left to undo{!fromStep && !fromStart && " in its child jobs"}
+          {fromStep && ", and that none of the kept steps was undone"}
         </label>
       )}
       {data && repeated.length === 0 && <p>No recorded step will run again.</p>}

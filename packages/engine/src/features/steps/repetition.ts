@@ -52,8 +52,6 @@ interface Retry {
   hasCompleted?: boolean;
   /** See `repeatsSettledFailure` and `renewsCancelledKey`. */
   changesCourse?: boolean;
-  /** See `keptUndoneWork`. */
-  undoneStep?: string;
   /** See `callContinuedBesideUndo`. */
   overtakenCall?: string;
   /** See `keepsOutdatedChild`. */
@@ -62,11 +60,6 @@ interface Retry {
 
 /** Returns the hold, if any, for a job that runs again after it has finished or failed for good. */
 export function holdForRetry(s: State, row: number, removed: Uint8Array[], retry: Retry = {}): NewHold | undefined {
-  if (retry.undoneStep !== undefined)
-    return {
-      kind: HoldKind.REPETITION,
-      reason: `the job would rely on step ${quoted(retry.undoneStep)}, which a later step may have undone`,
-    };
   if (retry.overtakenCall !== undefined)
     return {
       kind: HoldKind.REPETITION,

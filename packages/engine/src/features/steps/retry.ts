@@ -55,7 +55,6 @@ import {
   hasLostWinner,
   isCompletedFunction,
   keepsOutdatedChild,
-  keptUndoneWork,
   noSuchStep,
   renewsCancelledKey,
   repeatsSettledFailure,
@@ -158,7 +157,6 @@ export function reviveSteps(s: State, row: number, job: ArchivedJobReader, queue
   const hold = holdForRetry(s, row, removed, {
     hasCompleted: job.state === JobState.completed,
     changesCourse: repeatsSettledFailure(steps, isRepeated) || renewsCancelledKey(steps, runsAgain, options),
-    undoneStep: keptUndoneWork(steps, runsAgain, options),
     overtakenCall: callContinuedBesideUndo(steps, isRepeated, isContinued),
     hasOutdatedChild: keepsOutdatedChild(steps, options),
   });

@@ -47,11 +47,16 @@ export function isRollbackUnfinished(steps: Uint8Array[]): boolean {
   return findRollback(steps) !== undefined && hasUndosLeft(steps);
 }
 
-/** Returns a clause such as `step "charge" has not been undone`. */
-function describeLeft(names: string[]): string {
+/** Returns a phrase such as `step "charge"` or `the steps "charge", "pack"`. */
+export function describeSteps(names: string[]): string {
   const listed = names.slice(0, listedMax).map((name) => quoted(name));
   if (names.length > listedMax) listed.push(`${names.length - listedMax} more`);
-  return `${names.length === 1 ? `step ${listed[0]} has` : `the steps ${listed.join(", ")} have`} not been undone`;
+  return names.length === 1 ? `step ${listed[0]}` : `the steps ${listed.join(", ")}`;
+}
+
+/** Returns a clause such as `step "charge" has not been undone`. */
+function describeLeft(names: string[]): string {
+  return `${describeSteps(names)} ${names.length === 1 ? "has" : "have"} not been undone`;
 }
 
 /** Tells an operator how to run the undos that a dead job has left. It returns undefined if there are none. */

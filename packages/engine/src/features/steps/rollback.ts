@@ -52,9 +52,9 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
   const run = findRun(s, row);
   if (run === undefined) return undefined;
   if (run.journal.hasRollback) return "under way";
-  const hasUndos = run.journal.hadUndo && allSteps(run).some((step) => hasUndo(readStep(step)));
-  // A job without undos rolls back too if an ancestor's undos must wait for those of its children.
-  if (!hasUndos && !(isBetweenUndoAndChild(run) && callsThatMayRollBack(run).length > 0)) return undefined;
+  const hasOwnUndos = run.journal.hadUndo && allSteps(run).some((step) => hasUndo(readStep(step)));
+  // A job without undos rolls back too if an ancestor's undos must wait for its children.
+  if (!hasOwnUndos && !(isBetweenUndoAndChild(run) && callsOfChildren(run, mayStillAct).length > 0)) return undefined;
   s.jobs.setFlag(row, resumesAttempt);
   addRollback(run, { error });
   return "started";
@@ -67,19 +67,32 @@ function isBetweenUndoAndChild(run: Run): boolean {
   return stepsOf(run.s, run.journal).some(mayHaveUnfinishedChild) && hasCallerWithUndo(run.s, run.row);
 }
 
-/** Returns the calls whose unfinished children have undos. With `orChildren`, it is enough to have children that may have some. */
-function callsThatMayRollBack(run: Run, orChildren = true): Step[] {
+/** Tests an unfinished child. */
+type ChildTest = (s: State, row: number) => boolean;
+
+const hasUndos: ChildTest = (s, row) => findRun(s, row)?.journal.hadUndo === true;
+
+function mayLeadToUndos(s: State, row: number): boolean {
+  const child = findRun(s, row);
+  return child !== undefined && (child.journal.hadUndo || allSteps(child).some(endsWithChild));
+}
+
+/** A child that is running or has steps can act after it was cancelled. Any other child ends at once. */
+const mayStillAct: ChildTest = (s, row) =>
+  s.jobs.state(row) === JobState.active || (findRun(s, row)?.journal.steps ?? 0) > 0 || hasUndos(s, row);
+
+/** Returns the calls whose unfinished children pass a test. */
+function callsOfChildren(run: Run, test: ChildTest): Step[] {
   const { s, row } = run;
   return allSteps(run).filter((step) => {
     if (!mayHaveUnfinishedChild(step)) return false;
     const { buf, childJobIdStart, childJobIdEnd } = readStep(step);
     const childRow = findJob(s, buf, childJobIdStart, childJobIdEnd, tenantOfJob(s, row));
     // A child that is deleted together with its parent can no longer be asked.
-    if (childRow < 0 && (step.isOpen || childRow === notFound) && !isVisible(s, row)) return orChildren;
+    if (childRow < 0 && (step.isOpen || childRow === notFound) && !isVisible(s, row)) return test !== hasUndos;
     // A child whose queue has just been cleared is no longer found by its ID, but has yet to report its deletion.
     const known = childRow === notFound ? liveJobRow(s, step.childSeq) : childRow;
-    const child = known < 0 ? undefined : findRun(s, known);
-    return child !== undefined && (child.journal.hadUndo || (orChildren && allSteps(child).some(endsWithChild)));
+    return known >= 0 && test(s, known);
   });
 }
 
@@ -101,7 +114,8 @@ export function mayLeaveUndos(run: Run): boolean {
 export function noteAbandonedChildren(run: Run): void {
   const isBelowUndo = isBetweenUndoAndChild(run);
   if (!isBelowUndo && !run.journal.isForced) return;
-  for (const call of callsThatMayRollBack(run, isBelowUndo || run.journal.hadUndo)) markBlocking(run, call);
+  const test = isBelowUndo ? mayStillAct : run.journal.hadUndo ? mayLeadToUndos : hasUndos;
+  for (const call of callsOfChildren(run, test)) markBlocking(run, call);
 }
 
 /** Records that a call's child has undos left, without changing the call's outcome. */

@@ -17,6 +17,7 @@ import { childRetryRefusal } from "./continuation.js";
 import { hasUndo, nameOf } from "./records.js";
 import {
   blocksRollback,
+  describeSteps,
   findRollback,
   hasBlockingChild,
   isPartOfRollback,
@@ -52,7 +53,10 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   if (fromStep !== "" || fromStart) {
     const isRepeated = selectRepeated(steps, options);
     const undos = abandonedUndos(steps, isRepeated, fromStep);
-    return undoRefusal([adviceOnUndos(id, undos), describeOvertakenChild(steps, isRepeated)], "force");
+    const isContinued = selectContinued(job, steps, options);
+    const kept = fromStart ? [] : keptUndoneWork(steps, (r) => isRepeated(r) || isContinued(r));
+    const ofUndos = undoRefusal([adviceOnUndos(id, undos), describeOvertakenChild(steps, isRepeated)], "force");
+    return kept.length === 0 ? ofUndos : keptWorkRefusal(id, kept, ofUndos);
   }
   const refusal = plainRetryRefusal(job, id, steps);
   return refusal && (undoRefusal([adviceOnUndos(id, unfinishedUndos(steps))], "from_step") ?? refusal);
@@ -294,11 +298,10 @@ export function renewsCancelledKey(steps: Uint8Array[], runsAgain: Selection, op
 }
 
 /**
- * Returns the last function or call that a retry keeps from before a setback, if it repeats that setback and removes work that
+ * Returns the functions and calls that a retry keeps from before a setback, if it repeats that setback and removes work that
  * followed it. If that work was a refund, the job would ship an order that is no longer paid.
  */
-export function keptUndoneWork(steps: Uint8Array[], runsAgain: Selection, options: RetryOptions): string | undefined {
-  if (options.fromStep === "" || options.keepSteps) return undefined;
+function keptUndoneWork(steps: Uint8Array[], runsAgain: Selection): string[] {
   const isWork: Selection = (r) => r.state === StepState.COMPLETED && (r.kind === StepKind.RUN || hasChild(r));
   const removed = steps.filter((bytes) => runsAgain(record.read(bytes)) && !isUndo(record));
   const lastWork = removed.reduce(
@@ -307,11 +310,20 @@ export function keptUndoneWork(steps: Uint8Array[], runsAgain: Selection, option
   );
   const setbacks = removed.map((bytes) => setbackVersion(record.read(bytes)));
   const setback = setbacks.reduce((max, version) => (version <= lastWork ? Math.max(max, version) : max), 0);
-  const kept = sortedBy("finishedVersion", steps).findLast((bytes) => {
+  const kept = sortedBy("finishedVersion", steps).filter((bytes) => {
     const r = record.read(bytes);
     return isWork(r) && !runsAgain(r) && r.finishedVersion < setback;
   });
-  return kept && nameOf(record.read(kept));
+  return kept.map((bytes) => nameOf(record.read(bytes)));
+}
+
+/**
+ * A hold would come too late here, because the retry removes the records that show what was undone. The error includes any
+ * other reason for `force`, which overrules them all.
+ */
+function keptWorkRefusal(id: string, kept: string[], other: Refusal | undefined): Refusal {
+  const message = `Job "${id}" would rely on ${describeSteps(kept)}, which a later step may have undone. Retry it from the first step that was undone. If none was, add "force" (--force).`;
+  return refuse("WRONG_STATE", other ? `${message} ${other.message}` : message, { field: "force" });
 }
 
 /** Reports whether a retry repeats a step, but keeps a later child that could still ask for approval of its old result. */
