@@ -73,6 +73,11 @@ test("everything together needs no target", async () => {
   expect(await corvo("budget delete global")).toMatchObject({ code: 0, out: "Budget deleted for global:*\n" });
 });
 
+test("setting a budget says which earlier spending it does not count", async () => {
+  expect((await corvo("budget set tag a:b --daily 5")).err).toContain("does not count what was spent earlier today");
+  expect((await corvo("budget set tag a:b --per-job 1")).err).toContain("does not cover finished jobs");
+});
+
 test("a commit or a release in the wrong state ends as other verbs do", async () => {
   for (const [verb, path] of [
     ["commit", `/api/v1/jobs/${jobA}/commit`],

@@ -1073,8 +1073,8 @@ type NamespaceOptions struct {
 	// placed in a different shard, for example by an earlier API key or job.
 	Shard *int
 
-	// Restore brings back a deleted namespace of this name, with the API keys, jobs and secrets that it still has.
-	// Never use this for a different tenant.
+	// Restore brings back a deleted namespace of this name, with the jobs and secrets that it still has. Its API
+	// keys work again, so never use this for a different tenant.
 	Restore bool
 }
 
@@ -1092,8 +1092,9 @@ func (g *Access) CreateNamespace(ctx context.Context, name string, o NamespaceOp
 	return err
 }
 
-// DeleteNamespace deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so
-// Corvo does not give its name to a new namespace. You cannot delete the `default` namespace.
+// DeleteNamespace deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until
+// you restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does
+// not give its name to a new namespace. You cannot delete the `default` namespace.
 //
 // name: The name of the namespace.
 func (g *Access) DeleteNamespace(ctx context.Context, name string, options ...corvo.CallOption) error {

@@ -2645,7 +2645,7 @@ export interface DestroyQueuesOptions extends ChangeOptions {
 export interface RetryJobOptions extends ChangeOptions {
   /**
    * Runs a finished job again from this step, by removing the step's record and the records of all steps that
-   * followed it. Their functions get new idempotency keys as with `fromStart`. The job is held if the retry
+   * followed it. Their functions get new idempotency keys as with `fromStart`. You need `force` if the retry
    * keeps work that the removed steps may have undone. By default, a job continues after its completed steps,
    * and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
    */
@@ -2668,7 +2668,8 @@ export interface RetryJobOptions extends ChangeOptions {
    * Lets the retry go ahead although some of the job's work may not have been undone. With `fromStart` or
    * `fromStep`, that work is repeated, which can charge a card whose refund has failed. By itself, it continues
    * a rollback without the children that have not undone their steps. Set it only if nothing is left to undo, or
-   * if you have undone it in another way. You need the permission `jobs:approve`.
+   * if you have undone it in another way. With `fromStep`, it also confirms that none of the kept steps was
+   * undone. You need the permission `jobs:approve`.
    */
   force?: boolean;
   /**
@@ -2943,8 +2944,8 @@ export interface NamespaceOptions extends ChangeOptions {
    */
   shard?: number;
   /**
-   * Brings back a deleted namespace of this name, with the API keys, jobs and secrets that it still has. Never
-   * use this for a different tenant.
+   * Brings back a deleted namespace of this name, with the jobs and secrets that it still has. Its API keys work
+   * again, so never use this for a different tenant.
    */
   restore?: boolean;
 }

@@ -1069,7 +1069,7 @@ type RetryJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-	// it. Their functions get new idempotency keys as with `from_start`. The job is held if the retry keeps work that the
+	// it. Their functions get new idempotency keys as with `from_start`. You need `force` if the retry keeps work that the
 	// removed steps may have undone. By default, a job continues after its completed steps,
 	// and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
 	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
@@ -1084,7 +1084,7 @@ type RetryJobRequest struct {
 	// Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
 	// that work is repeated, which can charge a card whose refund has failed. By itself, it continues a rollback without the
 	// children that have not undone their steps. Set it only if nothing is left to undo, or if you have undone it in another
-	// way. You need the permission `jobs:approve`.
+	// way. With `from_step`, it also confirms that none of the kept steps was undone. You need the permission `jobs:approve`.
 	Force bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
 	// Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example, `scheduled`
 	// keeps a second click on "Send now" from repeating a job that has just completed. If you list `active`, a running job is

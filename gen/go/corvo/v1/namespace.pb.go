@@ -304,8 +304,8 @@ type CreateNamespaceRequest struct {
 	// namespaces. A namespace can never change shards, so the request fails if the name was already placed in a different
 	// shard, for example by an earlier API key or job.
 	Shard *int32 `protobuf:"varint,2,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
-	// Brings back a deleted namespace of this name, with the API keys, jobs and secrets that it still has. Never use this
-	// for a different tenant.
+	// Brings back a deleted namespace of this name, with the jobs and secrets that it still has. Its API keys work
+	// again, so never use this for a different tenant.
 	Restore bool `protobuf:"varint,3,opt,name=restore,proto3" json:"restore,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.

@@ -56,6 +56,9 @@ class BudgetService(Protocol):
         """
         Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
+
+        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -229,6 +232,9 @@ class BudgetServiceClient(ConnectClient):
         """
         Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
+
+        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
         """
         return await self.execute_unary(
             request=request,
@@ -338,6 +344,9 @@ class BudgetServiceSync(Protocol):
         """
         Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
+
+        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -509,6 +518,9 @@ class BudgetServiceClientSync(ConnectClientSync):
         """
         Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
+
+        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
         """
         return self.execute_unary(
             request=request,

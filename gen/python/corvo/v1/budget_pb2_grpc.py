@@ -85,6 +85,9 @@ class BudgetServiceServicer:
     def SetBudget(self, request, context):
         """Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
+
+        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -69,6 +69,14 @@ const setBudget = rpcCommand("setBudget", {
   },
   name: (_, { request }) => `${request.scope}/${request.target}`,
   success: (_, { request }) => `Budget set for ${request.scope}:${request.target}`,
+  after(_, { session, request }) {
+    if (request.scope === "global") return;
+    const missing =
+      request.scope === "tag" ? "what was spent earlier" : "what child jobs spent in other queues earlier";
+    if (typeof request.daily_usd === "number") session.note(`note: a new budget does not count ${missing} today`);
+    if (typeof request.per_job_usd === "number")
+      session.note("note: a new per-job limit does not cover finished jobs, so it limits their children separately");
+  },
 });
 
 const deleteBudget = rpcCommand("deleteBudget", {

@@ -608,8 +608,8 @@ class AccessBase(Calls):
             shard: The number of the shard that will store the namespace, starting at 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
                 the name was already placed in a different shard, for example by an earlier API key or job.
-            restore: Brings back a deleted namespace of this name, with the API keys, jobs and secrets that
-                it still has. Never use this for a different tenant.
+            restore: Brings back a deleted namespace of this name, with the jobs and secrets that it still
+                has. Its API keys work again, so never use this for a different tenant.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -621,7 +621,8 @@ class AccessBase(Calls):
         await self._change(request, namespace_pb2.CreateNamespaceResponse, request_id)
 
     async def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
+        """Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore
+        it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not
         give its name to a new namespace. You cannot delete the `default` namespace.
 
         Args:
@@ -2005,7 +2006,7 @@ class ClientBase(Calls):
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
                 records of all steps that followed it. Their functions get new idempotency keys as with
-                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
+                `from_start`. You need `force` if the retry keeps work that the removed steps may have undone. By
                 default, a job continues after its completed steps, and a job with steps that has completed or
                 compensated for a failure is rejected with `WRONG_STATE`.
             from_start: Runs a finished job again from the beginning, by removing all of its steps. A
@@ -2019,8 +2020,9 @@ class ClientBase(Calls):
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
                 `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
                 failed. By itself, it continues a rollback without the children that have not undone their steps.
-                Set it only if nothing is left to undo, or if you have undone it in another way. You need the
-                permission `jobs:approve`.
+                Set it only if nothing is left to undo, or if you have undone it in another way. With
+                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
+                `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
                 has just completed. If you list `active`, a running job is taken from its worker, and can start
@@ -2682,15 +2684,16 @@ class SyncAccessBase(SyncCalls):
             shard: The number of the shard that will store the namespace, starting at 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
                 the name was already placed in a different shard, for example by an earlier API key or job.
-            restore: Brings back a deleted namespace of this name, with the API keys, jobs and secrets that
-                it still has. Never use this for a different tenant.
+            restore: Brings back a deleted namespace of this name, with the jobs and secrets that it still
+                has. Its API keys work again, so never use this for a different tenant.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.create_namespace(name, shard=shard, restore=restore, request_id=request_id))
 
     def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
+        """Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore
+        it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not
         give its name to a new namespace. You cannot delete the `default` namespace.
 
         Args:
@@ -3675,7 +3678,7 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
                 records of all steps that followed it. Their functions get new idempotency keys as with
-                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
+                `from_start`. You need `force` if the retry keeps work that the removed steps may have undone. By
                 default, a job continues after its completed steps, and a job with steps that has completed or
                 compensated for a failure is rejected with `WRONG_STATE`.
             from_start: Runs a finished job again from the beginning, by removing all of its steps. A
@@ -3689,8 +3692,9 @@ class SyncClientBase(SyncCalls):
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
                 `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
                 failed. By itself, it continues a rollback without the children that have not undone their steps.
-                Set it only if nothing is left to undo, or if you have undone it in another way. You need the
-                permission `jobs:approve`.
+                Set it only if nothing is left to undo, or if you have undone it in another way. With
+                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
+                `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
                 has just completed. If you list `active`, a running job is taken from its worker, and can start

@@ -473,8 +473,8 @@ type FieldRules struct {
 	// becomes `{"text": <the string>}`.
 	ListKey string `protobuf:"bytes,9,opt,name=list_key,json=listKey,proto3" json:"list_key,omitempty"`
 	// For a message: unknown members are an error that names the first of them, in REST and in the JSON of Connect, gRPC
-	// and gRPC-Web. Otherwise they are ignored. Use it where a misspelled member would make a request do more than
-	// intended.
+	// and gRPC-Web. Otherwise they get a warning. Use it where a misspelled member would make a request do more than
+	// intended. In binary protobuf, unknown fields are always an error.
 	KnownOnly bool `protobuf:"varint,10,opt,name=known_only,json=knownOnly,proto3" json:"known_only,omitempty"`
 	// Limits. The server rejects other values with an error that names the field, and the OpenAPI document shows the same
 	// limits. An empty text counts as absent.

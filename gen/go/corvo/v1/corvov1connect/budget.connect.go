@@ -58,6 +58,9 @@ type BudgetServiceClient interface {
 	ListBudgets(context.Context, *connect.Request[v1.ListBudgetsRequest]) (*connect.Response[v1.ListBudgetsResponse], error)
 	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
 	// omit. If you raise a limit, the jobs that it was holding can run again.
+	//
+	// A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+	// tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
 	SetBudget(context.Context, *connect.Request[v1.SetBudgetRequest]) (*connect.Response[v1.SetBudgetResponse], error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *connect.Request[v1.DeleteBudgetRequest]) (*connect.Response[v1.DeleteBudgetResponse], error)
@@ -157,6 +160,9 @@ type BudgetServiceHandler interface {
 	ListBudgets(context.Context, *connect.Request[v1.ListBudgetsRequest]) (*connect.Response[v1.ListBudgetsResponse], error)
 	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
 	// omit. If you raise a limit, the jobs that it was holding can run again.
+	//
+	// A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+	// tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
 	SetBudget(context.Context, *connect.Request[v1.SetBudgetRequest]) (*connect.Response[v1.SetBudgetResponse], error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *connect.Request[v1.DeleteBudgetRequest]) (*connect.Response[v1.DeleteBudgetResponse], error)

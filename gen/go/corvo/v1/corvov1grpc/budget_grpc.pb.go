@@ -45,6 +45,9 @@ type BudgetServiceClient interface {
 	ListBudgets(ctx context.Context, in *ListBudgetsRequest, opts ...grpc.CallOption) (*ListBudgetsResponse, error)
 	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
 	// omit. If you raise a limit, the jobs that it was holding can run again.
+	//
+	// A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+	// tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
 	SetBudget(ctx context.Context, in *SetBudgetRequest, opts ...grpc.CallOption) (*SetBudgetResponse, error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(ctx context.Context, in *DeleteBudgetRequest, opts ...grpc.CallOption) (*DeleteBudgetResponse, error)
@@ -129,6 +132,9 @@ type BudgetServiceServer interface {
 	ListBudgets(context.Context, *ListBudgetsRequest) (*ListBudgetsResponse, error)
 	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
 	// omit. If you raise a limit, the jobs that it was holding can run again.
+	//
+	// A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
+	// tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
 	SetBudget(context.Context, *SetBudgetRequest) (*SetBudgetResponse, error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *DeleteBudgetRequest) (*DeleteBudgetResponse, error)

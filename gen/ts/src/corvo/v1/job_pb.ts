@@ -694,7 +694,7 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
 
   /**
    * Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-   * it. Their functions get new idempotency keys as with `from_start`. The job is held if the retry keeps work that the
+   * it. Their functions get new idempotency keys as with `from_start`. You need `force` if the retry keeps work that the
    * removed steps may have undone. By default, a job continues after its completed steps,
    * and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
    *
@@ -724,7 +724,7 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
    * Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
    * that work is repeated, which can charge a card whose refund has failed. By itself, it continues a rollback without the
    * children that have not undone their steps. Set it only if nothing is left to undo, or if you have undone it in another
-   * way. You need the permission `jobs:approve`.
+   * way. With `from_step`, it also confirms that none of the kept steps was undone. You need the permission `jobs:approve`.
    *
    * @generated from field: bool force = 124;
    */

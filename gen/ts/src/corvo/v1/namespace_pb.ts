@@ -192,8 +192,8 @@ export type CreateNamespaceRequest = Message<"corvo.v1.CreateNamespaceRequest"> 
   shard?: number | undefined;
 
   /**
-   * Brings back a deleted namespace of this name, with the API keys, jobs and secrets that it still has. Never use this
-   * for a different tenant.
+   * Brings back a deleted namespace of this name, with the jobs and secrets that it still has. Its API keys work
+   * again, so never use this for a different tenant.
    *
    * @generated from field: bool restore = 3;
    */
@@ -525,8 +525,9 @@ export const NamespaceService: GenService<{
     output: typeof CreateNamespaceResponseSchema;
   },
   /**
-   * Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not give
-   * its name to a new namespace. You cannot delete the `default` namespace.
+   * Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
+   * rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
+   * new namespace. You cannot delete the `default` namespace.
    *
    * @generated from rpc corvo.v1.NamespaceService.DeleteNamespace
    */

@@ -102,6 +102,13 @@ export function BudgetDialog({ budget, onClose }: { budget?: Budget; onClose(): 
           Share between all namespaces
         </label>
       )}
+      {!budget && scope !== "global" && (
+        <p>
+          A new budget does not count what{" "}
+          {scope === "tag" ? "was spent earlier today" : "child jobs spent in other queues earlier today"}. Its limit
+          per job does not cover jobs that have already finished.
+        </p>
+      )}
       {takenError && (
         <p className="tone s-dead" role="alert">
           {takenError}

@@ -93,8 +93,8 @@ export type FieldRules = Message<"corvo.options.v1.FieldRules"> & {
 
   /**
    * For a message: unknown members are an error that names the first of them, in REST and in the JSON of Connect, gRPC
-   * and gRPC-Web. Otherwise they are ignored. Use it where a misspelled member would make a request do more than
-   * intended.
+   * and gRPC-Web. Otherwise they get a warning. Use it where a misspelled member would make a request do more than
+   * intended. In binary protobuf, unknown fields are always an error.
    *
    * @generated from field: bool known_only = 10;
    */
