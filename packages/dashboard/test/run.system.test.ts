@@ -103,7 +103,7 @@ it("does not let a user retry a refunded order without choosing where it starts"
   const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
   const button = (name: string) => page.getByRole("button", { name, exact: true });
   await button("Retry from this step").click();
-  await page.getByText('would rely on step "charge"').last().waitFor();
+  await page.getByText('would rely on the steps "quote", "charge"').last().waitFor();
   await page.getByLabel("none of the kept steps was undone").check();
   await page.getByRole("list", { name: "Run again with a new key" }).waitFor();
   await page.getByLabel("Keep the steps that followed").check();
