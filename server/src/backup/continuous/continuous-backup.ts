@@ -31,10 +31,12 @@ import {
 import { Uploader, upkeepPauses } from "./uploader.js";
 
 /**
- * How long a standalone server waits at startup for the backup bucket to respond, in milliseconds. After that, a server
- * that already has data starts without the response.
+ * How long a standalone server that already has data waits at startup for a slow backup bucket, in milliseconds. After
+ * that, or as soon as a request to the bucket has failed, the server starts without the response.
  */
-const startMsMax = 5000;
+const startMsMax = 60_000;
+/** How often the server checks during that wait whether only uploads remain, in milliseconds. */
+const startCheckMs = 5000;
 /**
  * How long a shutdown waits for the final upload. A cluster node waits less, because the remaining nodes usually upload
  * the same entries anyway.
@@ -122,7 +124,12 @@ export class ContinuousBackup implements BackgroundWork {
     this.isStarting = wasEmpty;
     const done = new AbortController();
     const uploaded = Promise.all(uploaders.map(({ log }) => log.run())).then(() => done.abort());
-    await (wasEmpty ? uploaded : sleep(this.node.clock, startMsMax, done.signal));
+    if (wasEmpty) await uploaded;
+    // Once every shard has compared its log with the bucket's, a long upload can continue in the background.
+    for (let ms = 0; ms < startMsMax && !done.signal.aborted; ms += startCheckMs) {
+      await sleep(this.node.clock, startCheckMs, done.signal);
+      if (uploaders.every(({ hasComparedLog }) => hasComparedLog)) break;
+    }
     if (wasEmpty || (this.claim?.number ?? 0) > 1)
       await Promise.all(
         uploaders.map(({ needsFirstBase, base, log }) => needsFirstBase && base.running?.then(() => log.run())),
