@@ -16,14 +16,14 @@ const reserveOfProcess = 1024;
  */
 const reserveOfShard = 768;
 /**
- * Webhooks, notifications, health checks and unauthenticated connections from other nodes may each use this fraction of
- * the process's file descriptors. Even with a very low open file limit, where client connections take a quarter of the
- * descriptors, about half then remain for files.
+ * The fraction of the process's file descriptors that each of these may use: webhooks, notifications, health checks,
+ * and unauthenticated connections from other nodes. Together they use at most a quarter, so that enough descriptors
+ * remain for clients and files.
  */
 const shareOfUse = 1 / 16;
 /**
- * The limit on each kind of socket (`socketsPerUseMax`) is never lowered below this number. The limit also applies to
- * new connections from other nodes, which open several connections at the same time.
+ * Even if file descriptors are scarce, each purpose, such as webhooks or health checks, may use at least this many
+ * sockets. The minimum matters for incoming connections from other nodes, because a node opens several at once.
  */
 const socketsPerUseMin = 8;
 

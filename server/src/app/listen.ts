@@ -57,7 +57,8 @@ const enqueueLists = [{ template: "/api/v1/enqueue", listField: "jobs", by: "/ap
 const redundantFields = [
   // A heartbeat does not need `worker_id`, because each job's lease already records which worker holds it.
   { template: "/api/v1/heartbeat", field: "worker_id" },
-  // Corvo 0.3 clients read the settings and send them all back, including the read-only `updated_at`.
+  // Corvo 0.3 clients update the single sign-on settings by sending back everything that they read, including the
+  // read-only `updated_at`.
   { template: "/api/v1/settings/sso", field: "updated_at" },
 ];
 const expiryIntervalMs = 1000;

@@ -4,8 +4,9 @@ import { sleep, systemClock } from "@corvo/protocol";
 import type { Port } from "@corvo/transport";
 
 /**
- * How many milliseconds to wait before responding to a restore request. The restart closes idle connections, and
- * clients need time to notice that. Otherwise, a client could send its next request on a closed connection.
+ * How many milliseconds to wait before responding to a restore request. A restore restarts the server, which closes
+ * idle connections. The delay lets the client notice that, so that it does not send its next request on a closed
+ * connection.
  */
 const closingNoticedMs = 50;
 

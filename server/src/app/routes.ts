@@ -100,8 +100,8 @@ export function publicRoutes({ node, backup, ofShards }: Wiring, traces: Tracing
 }
 
 /**
- * The services that exist once per server, and not once per shard. Their calls still pass through the interceptors of
- * the caller's shard, and report that shard's log index.
+ * The services that exist once per server, instead of once per shard. Calls to them still pass through the interceptors
+ * of the shard that stores the caller's namespace, and their responses report that shard's Raft log index.
  */
 interface ServerServices {
   rpc: RpcDeps;

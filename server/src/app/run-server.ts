@@ -85,7 +85,8 @@ export interface RunningServer {
 export interface RunOptions {
   /**
    * Called with the server's URL when the server first becomes ready, and not again after a restart. If `rewindMs` is
-   * set, `past` is the clock that was started in the past, which the callback can move forward.
+   * set, the server's clock starts in the past, and the callback receives that clock as `past` so that it can move it
+   * forward.
    */
   ready?: (url: string, past?: Pick<RewoundClock, "isInPast" | "nowMs" | "moveTo" | "catchUp">) => void;
   /** Called after SIGTERM or SIGINT, before the server starts to reject requests. */

@@ -108,11 +108,11 @@ export async function wire(given: WiringOptions): Promise<Wiring> {
   );
   const namespaces = new NamespaceShards(shards, firstCopy);
   const mayBeRevoked: GuardOptions["mayBeRevoked"] = (who, access) => {
-    // This function reports whether a credential may have been revoked without this node knowing. That cannot happen to
-    // the admin password, because it comes from a command-line flag and not from replicated data.
+    // The admin password cannot have been revoked without this node knowing, because it comes from a command-line flag
+    // and not from replicated data.
     if (who.identity.credential === "password") return false;
-    // Backups, exports and metrics expose data from all shards. For these calls, we check in every shard whether this
-    // node may have missed a change to the API keys. For other calls, we check only the caller's shard.
+    // A caller is rejected if a shard whose data it would see reports that this node's API keys may be out of date.
+    // Backups, exports and metrics expose all shards. Other calls expose only the caller's shard.
     const shown = access?.scope === Scope.cluster ? dependent : [dependent[namespaces.shardOfCaller(who)]];
     return shown.some((cluster) => cluster?.hasOutdatedKeys);
   };

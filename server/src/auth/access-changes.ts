@@ -35,8 +35,9 @@ export class AccessChanges {
     "OVERLOADED",
   );
   /**
-   * Decides which namespace runs an access change next, in round-robin order. Each namespace has its own queue of
-   * waiting changes. For every waiting change, `turns` holds one reference to that namespace's queue.
+   * Changes to API keys, roles and namespaces run one at a time, and namespaces take turns. Each namespace has its own
+   * queue of waiting changes. `turns` decides which of those queues goes next, and holds one reference to a queue for
+   * every change in it.
    */
   private readonly turns = new FairQueue<FairQueue<Change>>();
   private readonly queues = new Map<string, FairQueue<Change>>();
@@ -68,8 +69,9 @@ export class AccessChanges {
   }
 
   /**
-   * Records how many open calls had their permissions checked again because of the current change. The higher the
-   * number, the longer the next change is delayed.
+   * After a change to keys or roles, the permissions of open calls are checked again. This method records how many
+   * calls were checked. The more there were, the longer the next change is delayed, so that these checks cannot
+   * monopolize the event loop.
    */
   checked(calls: number): void {
     this.checkedCalls = calls;

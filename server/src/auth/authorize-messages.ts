@@ -33,12 +33,12 @@ interface Checks {
 }
 
 /**
- * Adds the checks that depend on a request's content, such as the rate limit of a batch and the permissions for each
- * message of a stream. `Guard.authenticate` has made all other checks before the request was read.
+ * Wraps a handler with the access checks that need the request's content, such as the rate limit of a batch and the
+ * permissions for each message of a stream. `Guard.authenticate` has made all other checks before the request was read.
  *
- * A caller can take an hour to send its request, so its access is checked again here. Otherwise a revoked key could
- * still create another key. The checks work on encoded bytes, because the high-throughput methods, such as enqueue and
- * fetch, never decode their requests into objects.
+ * The wrapper also checks that the caller still has access, because sending a request can take an hour, and the API key
+ * may be revoked meanwhile. All checks work on encoded bytes, because high-throughput methods such as enqueue and fetch
+ * never decode their requests into objects.
  */
 export function authorizeMessages(access: Access, handler: Handler, checks: Checks): Handler {
   if (access.caller === Caller.anybody) return handler;
@@ -55,8 +55,8 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
         checkAgain(call);
         const principal = principalOf(call);
         if (principal?.session === undefined) return handler.handle(call, request, out);
-        // When a browser signs out, the server ends only those of its calls that were registered with `watch`. This
-        // stream belongs to a browser session, so it must be registered.
+        // This stream belongs to a browser session, so it must end when the user signs out. Registering it with `watch`
+        // makes that happen.
         const served = handler.handle(call, request, out);
         return served.finally(checks.watch(principal, access, (why) => out.end(why)));
       },
@@ -77,8 +77,8 @@ export function authorizeMessages(access: Access, handler: Handler, checks: Chec
 
 /**
  * Wraps the handler of a batch method, so that each item in the batch counts as one call against the rate limit. The
- * number of items is capped, because the request has not been validated yet. Otherwise a fetch that asks for an absurd
- * number of jobs could block its API key for days.
+ * charge is capped, because the request has not been validated yet. Without the cap, a fetch that asks for an absurd
+ * number of jobs could use up its API key's rate limit for days.
  */
 function batch(access: Access, cost: DescField, inner: UnaryHandler, limits: CallLimits): UnaryHandler {
   const count = countOf(cost);

@@ -12,8 +12,8 @@ import { type Limits, RateLimiter } from "./token-buckets.js";
 export interface CallLimitOptions {
   clock: Clock;
   /**
-   * The server-wide rate limits. If `enabled` is false, only namespaces that set their own limits are limited, and
-   * these values are the defaults for whatever such a namespace does not set.
+   * The server-wide rate limits. If `enabled` is false, they are not enforced. A namespace that sets its own limits is
+   * still limited, and takes any values that it omits from here.
    */
   limits: Limits & { enabled: boolean };
   /** The proxies whose `X-Forwarded-For` header is trusted. By default, none is. */

@@ -65,10 +65,11 @@ export class Granting {
   }
 
   /**
-   * Throws unless the caller may set a custom role's permissions to `wanted`. There are three rules. The caller must
-   * have those permissions itself. The caller may not add permissions if a key or user with that role has wider access
-   * than the caller. The caller may not change a role that other namespaces use, because that would end the open calls
-   * in those namespaces.
+   * Throws unless the caller may set a custom role's permissions to `wanted`. There are three rules:
+   * - The caller must have those permissions itself.
+   * - The caller may not add permissions if a key or user with that role has wider access than the caller.
+   * - The caller may not change a role that other namespaces use, because that would abort the running calls in those
+   *   namespaces.
    */
   assertMaySetPermissions(who: Principal, role: string, wanted: CustomRole): void {
     if (who.overAll && who.identity.expiresAtMs === 0) return;
@@ -120,8 +121,8 @@ export class Granting {
   }
 
   /**
-   * Throws if a single sign-on grant gives users more access than the caller has. A grant without `@namespace` applies
-   * in every namespace.
+   * Throws if `grant`, a role for single sign-on users in the form `role` or `role@namespace`, gives more access than
+   * the caller has. A role without `@namespace` applies in every namespace.
    */
   assertMayGrantToUsers(who: Principal, grant: string): void {
     const { namespace } = readGrant(grant);

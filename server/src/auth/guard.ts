@@ -187,9 +187,9 @@ export class Guard {
   }
 
   /**
-   * Identifies the caller of a request like `peek`, but synchronously and without side effects. It returns undefined
-   * for a JWT, because verifying one may be asynchronous. It also returns undefined for a wrong credential, without
-   * counting that as a failed attempt.
+   * Identifies the caller of a request synchronously and without side effects. Returns undefined for a JWT, because
+   * verifying one may be asynchronous. It also returns undefined for a wrong credential but, unlike `peek`, does not
+   * count that as a failed attempt.
    */
   peekNow(header: (name: string) => string | undefined, path: string, peer: string): Principal | undefined {
     const credential = credentialOf(header);

@@ -1,6 +1,6 @@
-// Job tokens let a browser follow one job and send it some signals. A token is a signed statement of who created it and
-// what it allows. It is not stored anywhere, so every node accepts it, even after a restart. A request with a token
-// runs as the token's creator with further restrictions, so the token loses any access that its creator loses.
+// Job tokens let a browser watch one job's progress and send the job certain signals. A token is a signed statement of
+// who created it and what it allows. It is not stored anywhere, so every node accepts it, even after a restart. A token
+// never allows more than its creator may currently do, so it loses any access that its creator loses.
 
 import { timingSafeEqual } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
@@ -151,8 +151,8 @@ export const browserTokens: BrowserTokens = {
     const query = new URLSearchParams(url.slice(path.length));
     const token = query.get("token");
     if (token === null) return url;
-    // A `token` parameter that is not a job token, such as an API key, is replaced with a value that is rejected as an
-    // invalid job token.
+    // Only job tokens are accepted in the URL. Anything else, such as an API key, is replaced with an invalid job
+    // token, so that authentication fails.
     headers["x-api-key"] = tokenPattern.test(token) ? token : prefix;
     query.delete("token");
     return query.size === 0 ? path : `${path}?${query}`;

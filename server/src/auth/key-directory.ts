@@ -322,13 +322,15 @@ export class Directory {
     return this.byHash.values();
   }
 
-  /** Reports whether the cluster's secret exists yet. Keys cannot be hashed without it. */
+  /** Reports whether the secret with which API keys are hashed has been created yet. */
   get hasSecret(): boolean {
     this.refresh();
     return this.secret !== undefined;
   }
 
-  /** Returns a key's hash, which is its HMAC-SHA-256 under the cluster's secret, in hexadecimal. */
+  /**
+   * Returns an API key's hash in hexadecimal. The hash is an HMAC-SHA-256, keyed with a secret that all nodes share.
+   */
   hashOf(key: string): string {
     return this.mac(key).toString("hex");
   }

@@ -55,8 +55,9 @@ function deniedCluster(principal: Principal, access: HttpAccess): RpcError | und
     return forbidden("A key with a queue scope cannot make this request. Use a key without a queue scope.");
   if (prefix !== "" || identity.namespace !== defaultNamespace)
     return forbidden("This request affects the whole server, so it needs a key from the default namespace.");
-  // A request that the built-in `operator` role may not make, such as a backup or a profile, exposes data from all
-  // namespaces. Such a request needs an admin of the whole server, even if a custom role grants the permission.
+  // Some server-wide requests, such as backups and profiles, expose data from all namespaces. They need an admin of the
+  // whole server, even if a custom role grants the permission. We recognize them by the fact that the built-in
+  // `operator` role may not make them.
   return access.roles.includes("operator")
     ? undefined
     : forbidden("This request affects the whole server, so it needs an admin of the default namespace.");

@@ -124,8 +124,8 @@ export class Principal {
   ) {
     const { credential, keyHash } = identity;
     this.edition = identity.edition;
-    // Requests with job tokens count as a separate client when server capacity is shared among clients. Otherwise
-    // browsers could use up the share of the application that created the tokens.
+    // Server capacity is shared fairly among clients. Requests with a job token (a browser's credential for one job)
+    // count as a separate client, so that browsers cannot use up the share of the application that created the tokens.
     this.client = token ? `tokens:${namespace} ${keyHash}` : clientOf(namespace, identity.name);
     if (credential === "key" || credential === "password" || credential === "sso")
       this.limitNames = [`namespace ${namespace}`, token ? `token ${token.jobId}` : `${credential} ${keyHash}`];
@@ -240,9 +240,9 @@ export class ForwardedCaller {
 }
 
 /**
- * Server-wide limits count usage in named counters. This returns a function that gives the counter names for a caller:
- * its namespace and its credential, or its network address if it has no credential. A trusted proxy serves many
- * clients, so it gets no counters of its own, and only the overall limit applies to it.
+ * Returns a function that tells which counters a caller's usage is charged to, for the limits that all clients share. A
+ * caller is charged to its namespace and its credential, or to its network address if it has no credential. A trusted
+ * proxy serves many clients, so its address gets no counter, and only the overall limit applies to it.
  */
 export function limitNames(trustedProxies: BlockList | undefined): ClientNames {
   let lastPeer: string | undefined;

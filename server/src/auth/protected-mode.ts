@@ -71,8 +71,8 @@ const forwardingHeaders = [
 
 /**
  * Reports whether a `Host` header can only refer to the client's own machine. `localhost` is safe, because browsers
- * never resolve it through DNS. `0.0.0.0` also reaches the local machine but is rejected, because browsers do not tell
- * that address which page sent the request.
+ * never resolve it through DNS. `0.0.0.0` is rejected although it is local, because browsers omit the headers that
+ * reveal a cross-site request when they call that address.
  */
 function isLocalHost(host: string): boolean {
   const name = host

@@ -1,4 +1,4 @@
-// Names the types of the engine's records for keys, roles, namespaces and sign-outs.
+// Defines type aliases for the API keys, roles, namespaces and sign-outs that the engine stores.
 
 import type { Reads, StoredApiKey, StoredNamespace, StoredRole } from "@corvo/engine";
 import { CustomRole } from "./roles.js";

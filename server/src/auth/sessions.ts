@@ -59,8 +59,8 @@ export class Sessions {
   ) {}
 
   /**
-   * Starts a session for an API key or the admin password, and returns it with its cookie. The cluster's secret must
-   * exist.
+   * Starts a session for an API key or the admin password, and returns it with its cookie. Signing the cookie needs the
+   * secret in the cluster's replicated state, so that secret must have been created first.
    */
   begin(identity: Identity): { session: Session; text: string } {
     return this.signed(subjectOf(identity), sessionMs);
@@ -75,9 +75,9 @@ export class Sessions {
   }
 
   /**
-   * Creates a session for a single sign-on user who has no session cookie, so that the user can create a job token. The
-   * server does not store single sign-on users, so the token must embed a session with the user's name and roles.
-   * Returns undefined for other kinds of identity.
+   * Creates a session to embed in a job token (which gives a browser access to one job) when the token's creator uses
+   * single sign-on but has no session cookie. The server does not store such users, so the token itself must carry
+   * their name and roles. Returns undefined for other kinds of identity.
    */
   implicit({ credential, keyHash, name, namespace, role, roles }: Identity): Session | undefined {
     if (credential !== "sso") return undefined;
@@ -173,7 +173,10 @@ export class Sessions {
   }
 }
 
-/** Returns the session subject for an API key or the admin password. It is empty for a caller without a credential. */
+/**
+ * Returns the string that identifies a session's owner: the API key's hash, or a fixed value for the admin password. It
+ * is empty for a caller without a credential.
+ */
 export function subjectOf({ credential, keyHash }: Identity): string {
   return credential === "password" ? passwordSubject : keyHash;
 }

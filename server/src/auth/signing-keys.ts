@@ -38,7 +38,10 @@ export class SigningKeys {
     return this.allDerived(text).at(-1)!;
   }
 
-  /** Derives one secret from `text` for each signing key. During a key rotation, another node may have used any key. */
+  /**
+   * Derives one secret from `text` for each signing key. Use it to verify data from another node, which may have used
+   * any of the keys during a key rotation.
+   */
   allDerived(text: string): Buffer[] {
     return this.keys.map((key) => createHmac("sha256", key).update("corvo derived secret").update(text).digest());
   }

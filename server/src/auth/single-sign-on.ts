@@ -113,8 +113,9 @@ export class SingleSignOn {
     const person = settings.samlHeaders ? this.behindProxy(header, peer) : undefined;
     if (person === undefined) return undefined;
     if ("roles" in person) return { person, expiresAtMs: 0, settings };
-    // The SAML headers were rejected. If the request also has an API key, the request counts as an attempt to guess a
-    // key. A valid key would have been accepted, so this error tells the caller that the key is wrong.
+    // The SAML headers were rejected. If the request also has an API key, count it as a failed attempt to guess a key.
+    // Otherwise an attacker could test keys without limit, because a request with a valid key is accepted despite these
+    // headers.
     return { refusal: person, isGuess: credentialOf(header) !== "" };
   }
 

@@ -48,8 +48,8 @@ export class Provider {
   }
 
   /**
-   * Begins a sign-in. Returns the provider's URL for the browser, and the sign-in's state, encrypted with `secret`.
-   * `client` is the caller's network.
+   * Begins a sign-in. Returns the identity provider's URL to send the browser to, and the state of the sign-in,
+   * encrypted with `secret`. `client` identifies the caller by its network address.
    */
   async begin(page: string, secret: Uint8Array, client: string): Promise<{ url: string; transaction: string }> {
     const configuration = await this.callProvider(client, () => this.configuration());

@@ -112,11 +112,11 @@ export function samlUser(header: (name: string) => string | undefined): SsoUser 
 const strongest = ["admin", "operator", "app", "worker", "readonly"];
 
 /**
- * Chooses the namespace whose roles apply to a single sign-on user's call. An admin of `default` always gets `default`.
- * Any other user gets the requested namespace `wanted` if they have a role there.
- *
- * Otherwise the user gets the alphabetically first namespace in which they have a role. `default` is the last choice,
- * so that giving a tenant's user an extra role in `default` does not redirect that user's jobs to `default`.
+ * Chooses the namespace whose roles apply to a single sign-on user's call. The first rule that matches decides:
+ * - `default`, if the user is an admin there, and therefore an admin of the whole server.
+ * - The requested namespace `wanted`, if the user has a role there.
+ * - The alphabetically first namespace, other than `default`, in which the user has a role.
+ * - `default`. It comes last, so that giving a tenant's user an extra role there does not redirect that user's jobs.
  */
 export function namespaceOf({ roles }: SsoUser, wanted: string): string {
   const isOverAll = roles[defaultNamespace]?.includes("admin") === true;

@@ -38,8 +38,8 @@ class Client {
 export class WrongCredentials {
   private readonly clients = new Map<string, Client>();
   /**
-   * The time by which all blocks will have expired, in milliseconds. It is usually 0, which means that no client is
-   * blocked.
+   * The time, in milliseconds, after which no client will be blocked any more. It is usually 0, which means that no
+   * client is blocked now.
    */
   private lastBlockEndsMs = 0;
 

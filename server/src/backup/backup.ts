@@ -1,4 +1,4 @@
-// Streams a backup of all shards as one archive.
+// Streams a backup of all shards as a single file.
 import { randomUUID } from "node:crypto";
 import { failpoint, repeat } from "@corvo/protocol";
 import { Snapshotter } from "@corvo/replica";
@@ -10,7 +10,7 @@ import type { Backup, Shard } from "../shards/shard.js";
 import { serverVersion } from "../util/version.js";
 import type { BackupDeps } from "./deps.js";
 
-/** The archive is streamed in pieces of at most this size. */
+/** The backup is streamed in pieces of at most this size. */
 const pieceBytesMax = 1024 * 1024;
 
 /** While a backup is running, a warning is logged each time this many milliseconds have passed. */

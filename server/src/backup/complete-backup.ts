@@ -1,5 +1,5 @@
-// Wraps a backup archive in the JSON format that Corvo 0.3 clients expect, and extracts the archive from such a file
-// during a restore.
+// Wraps a binary backup in the JSON format that Corvo 0.3 clients expect, and extracts it from such a file during a
+// restore.
 import { BackupDamaged } from "@corvo/storage";
 
 /**
@@ -34,7 +34,10 @@ export async function* completeBackup(
 const openingBytesMax = 1024;
 const opening = /^\s*\{\s*"archive"\s*:\s*\[/;
 
-/** Extracts the archive from a JSON backup piece by piece, while the file is being received. */
+/**
+ * Extracts the binary backup that is embedded in a JSON backup file. It works piece by piece, while the file is being
+ * received.
+ */
 export class ArchiveInJson {
   private text = "";
   private inText = false;
@@ -43,8 +46,9 @@ export class ArchiveInJson {
   private constructor(private offset: number) {}
 
   /**
-   * Looks for the archive in the first bytes of a file. Returns undefined if there is none, and "more" if more bytes
-   * are needed to tell.
+   * Checks whether a JSON file starts with the `archive` field, which holds a full backup. If so, returns a reader for
+   * that backup and the offset at which it starts. Returns undefined if not, and "more" if more bytes are needed to
+   * tell.
    */
   static begins(firstBytes: Buffer): { reader: ArchiveInJson; offset: number } | "more" | undefined {
     const head = firstBytes.toString("latin1", 0, openingBytesMax);

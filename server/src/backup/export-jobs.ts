@@ -96,8 +96,9 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
     let isComplete = false;
     let unread = archiveStart;
     for (let round = 0; round < roundsMax && !isComplete; round++) {
-      // `end` is the current end of the archive of finished jobs. The jobs before it have already created their
-      // follow-up jobs, so this round of the export will find those follow-up jobs.
+      // A job that finishes can create new jobs, such as the next job in its chain, and the scan below could miss
+      // those. Remember where the archive of finished jobs ends now, so that we can tell which jobs finish during this
+      // scan.
       const end = reads.archiveEnd;
       isComplete = true;
       for (let row: number | undefined = 0; row !== undefined; ) {
@@ -127,9 +128,9 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
       unread = reads.archiveEnd;
       for await (const { job, place } of archivedJobs(shard, from, reads, seen, pause, onDamaged)) {
         add(job);
-        // A job that finished during this round may have created follow-up jobs, so another round is needed. There is
-        // one exception: after the first round, a newly seen job with no chain, parent or batch must have been enqueued
-        // during the export, so its follow-up jobs need not be included.
+        // A job that finished during this pass may have created follow-up jobs, so the export needs another pass. Jobs
+        // that were enqueued after the export began are exempt, because their follow-up jobs need not be exported.
+        // After the first pass, any newly seen job with no chain, parent or batch is such a job.
         if (!isBefore(place, end) && (round === 0 || hasRelations(job))) isComplete = false;
         if (bytes > pieceBytes) yield take();
       }
@@ -157,9 +158,9 @@ const isBefore = (a: ArchivePlace, b: ArchivePlace): boolean => (a.segment - b.s
 const hasRelations = (job: JobRecord): boolean => job.chainId !== "" || job.parentId !== "" || job.batchId !== "";
 
 /**
- * Yields the finished jobs in the archive from position `start` onward. It skips the jobs in `seen`, and adds each
- * yielded job to `seen`. An archived record is outdated if the job was retried afterwards. In that case, the job is
- * yielded in its current unfinished state or, if it has finished again, from its newer record in the archive.
+ * Yields the finished jobs that are stored on disk from position `start` onward. It skips the jobs in `seen`, and adds
+ * each yielded job to `seen`. If a job was retried after its record was written, the job's current state is yielded
+ * instead of the outdated record.
  */
 async function* archivedJobs(
   shard: Shard,
@@ -203,8 +204,8 @@ function jobText(job: JobRecord, reads: JobReads): string {
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
   const lineage = job.lineage && reads.exportLineage(job.lineage);
   const workflow = reads.exportWorkflow(job)?.workflow;
-  // A job is held while its workflow waits for the answer to a question. That hold is not exported separately, because
-  // the exported workflow contains the question and puts the job on hold again after an import.
+  // If the job is on hold because its workflow has asked a person a question, that hold is not exported. The exported
+  // workflow contains the question, and puts the job on hold again after an import.
   const hold = job.holds.find(({ kind }) => kind !== HoldKind.QUESTION || workflow === undefined);
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,

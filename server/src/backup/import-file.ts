@@ -10,8 +10,8 @@ import { invalidJson, JsonCursor, openBrace, openBracket, type RpcError, rejecte
 const shortBytesMax = 2 + 255 * 6;
 
 /**
- * Creates a JSON cursor that accepts a field name or a run of white space as long as the size limit of `chain_config`.
- * An export can contain one that long, because `chain_config` is stored exactly as the client wrote it.
+ * Creates a JSON cursor that tolerates very long field names and runs of white space, up to the size limit of a job's
+ * `chain_config`. An export can contain them, because `chain_config` is stored exactly as the client wrote it.
  */
 const cursorOn = (text: Buffer): JsonCursor => new JsonCursor(text, limits.chainBytesMax);
 

@@ -194,8 +194,8 @@ class Import {
   }
 
   /**
-   * Returns the shard that stores the namespace. A namespace that is not yet assigned to a shard is empty, so shard 0
-   * can validate its jobs as well as any other shard.
+   * Returns the shard that stores the namespace, or shard 0 if the namespace has no shard yet. Such a namespace has no
+   * data, so any shard can validate the jobs to be imported.
    */
   private get shard(): Shard {
     return this.context.shards[this.context.namespaces.shardOf(this.namespace) ?? 0];

@@ -14,8 +14,8 @@ import { planBytesMax } from "./shared.js";
 const bytesOf = { job: 320, name: 64, chain: 192, sequence: 176, ties: 400 };
 const onExitStep = -1;
 /**
- * The size limit for a job's `lineage` field, in bytes. It fits the longest valid lineage, even if every character is
- * escaped.
+ * The size limit, in bytes, for a job's `lineage` field, which lists the job's ancestors. The longest valid value fits,
+ * even if every character is escaped in the JSON.
  */
 const lineageBytesMax = 160 * 1024;
 /**
@@ -153,8 +153,8 @@ interface Related {
 }
 
 /**
- * A group of jobs that must run in order. The import enqueues jobs in ascending order of `level`, so each job in a
- * sequence gets a level that is at least as high as that of the job before it.
+ * A group of jobs that must run in order. The import enqueues jobs in numbered passes (`level`), so a job must never be
+ * in an earlier pass than the job before it in the group.
  */
 interface Sequence {
   readonly jobs: Related[];
@@ -166,8 +166,8 @@ interface Sequence {
 }
 
 /**
- * The jobs of a sequence must be assigned their `level` in order. If the job `one` is in a sequence, this returns the
- * sequence's first job that has no level yet. Otherwise it returns `one` itself.
+ * Returns the job whose `level` (its rank in the import order) must be computed next. That is `one` itself, unless
+ * `one` belongs to an ordered sequence of jobs. In that case it is the sequence's first job that has no level yet.
  */
 const nextToPlan = (one: Related): Related => one.sequence?.jobs[one.sequence.planned] ?? one;
 
@@ -178,8 +178,8 @@ export class ImportPlan {
   /** The jobs that are related to other jobs, keyed by their location in the file, such as `jobs[7]`. */
   private readonly related = new Map<string, Related>();
   /**
-   * The jobs that other jobs refer to, keyed by their ID in the file. If such a job is not imported, its value is
-   * `completed` if the file lists it as completed, and `absent` otherwise.
+   * The jobs that other jobs refer to, keyed by their ID in the file. A job that is not being imported maps to
+   * `"completed"` if the file lists it as completed, and to `"absent"` otherwise.
    */
   private readonly named = new Map<string, Related | "completed" | "absent">();
   /**
@@ -241,14 +241,16 @@ export class ImportPlan {
   outcome(job: FileJob): "imported" | "skipped" | "expired" | "steps" | "tooLarge" | "cancelling" | Omission {
     const { fields, value } = job;
     const { states } = this;
-    // A job that is waiting for the answer to a question has the state `held`, but the filter `scheduled` also selects
-    // it. Like a scheduled job, it is only suspended, and does not need an operator's approval.
+    // A job that has asked a person a question and is waiting for the answer has the state `held`. It is also imported
+    // if the user selects `scheduled` jobs, because it is merely suspended and, unlike other held jobs, needs no
+    // operator's approval.
     if (states.length > 0 && !states.includes(job.state) && !(job.awaitsAnswer && states.includes("scheduled")))
       return "skipped";
     const isChild = fields.string("parent_step") !== "";
     const hasWorkflow = fields.given("workflow") !== undefined;
-    // A job that has run workflow steps, or that a parent's step started, is skipped if the file lacks its workflow
-    // data. Without the record of completed steps, the new job would repeat work that has already taken effect.
+    // Skip a job that is part of a workflow if the file lacks the record of its completed steps. Without that record,
+    // the imported job would repeat work that has already taken effect. A job is part of a workflow if it has run steps
+    // itself, or if a step of its parent started it.
     if ((isChild || fields.int32("step_count")) && !hasWorkflow) return "steps";
     // A workflow that is being cancelled is skipped. The imported job would not know about the cancellation, and would
     // continue its work instead of undoing it.
@@ -260,7 +262,10 @@ export class ImportPlan {
     return this.omissions.get(value.field) ?? "imported";
   }
 
-  /** Leaves out the jobs that need another job which is not imported. */
+  /**
+   * Finds the jobs that must be skipped because they need another job that is not being imported, and stores them in
+   * `omissions`.
+   */
   private async findOmissions(): Promise<void> {
     if (this.related.size === 0 && !this.hasWorkflows) return;
     const jobs: Ties[] = [];
@@ -304,8 +309,8 @@ export class ImportPlan {
   }
 
   /**
-   * Reports whether a job is a workflow's child whose parent the import did not enqueue. If so, it also records that
-   * the child is not enqueued, so that the child's own children are skipped too.
+   * Reports whether a job must be skipped because it was created by a workflow step of a parent job that was not
+   * imported. If so, it also marks the job as not imported, so that the job's own children are skipped too.
    */
   lostParent(job: FileJob): boolean {
     const parent = this.named.get(job.fields.string("parent_id"));
@@ -321,8 +326,9 @@ export class ImportPlan {
   }
 
   /**
-   * Yields every job of the file in the order in which it must be enqueued: by `level`, then by position in its
-   * sequence, and then in the order of the file.
+   * Yields every job of the file in the order in which it must be enqueued. Jobs are sorted by `level`, which puts a
+   * job after the jobs that it refers to. Within a level, jobs that must run in sequence are sorted by their position,
+   * and other jobs keep the order of the file.
    */
   async *inOrder(): AsyncGenerator<{ job: FileJob; level: number }> {
     const isLater = (one: Related | undefined) => one !== undefined && (one.level > 0 || one.position !== undefined);
@@ -337,9 +343,10 @@ export class ImportPlan {
   }
 
   /**
-   * Looks up a job that `job` refers to, such as a dependency, by its ID in the file. If the other job is imported
-   * before `job`, the result is an object whose `newId` is set once that job has been enqueued. The result is `later`
-   * if the other job cannot be enqueued before `job`, and `completed` or `absent` if the other job is not imported.
+   * Looks up a job that `job` refers to, such as a dependency, by its ID in the file. The result is one of these:
+   * - An object, if the other job is imported before `job`. Its `newId` is set once that job has been enqueued.
+   * - `later`, if the other job cannot be enqueued before `job`.
+   * - `completed` or `absent`, if the other job is not imported.
    */
   find(job: FileJob, id: string): { readonly newId?: string } | "completed" | "absent" | "later" {
     const other = this.named.get(id) ?? "absent";
@@ -347,8 +354,8 @@ export class ImportPlan {
   }
 
   /**
-   * Reports whether the job should be imported with the remaining steps of its chain. It should not if the file has a
-   * job for a later step, or if the chain has finished.
+   * Reports whether to import the remaining steps of a job's chain (a series of jobs that run one after another) along
+   * with the job. Returns false if the chain has finished, or if the file also contains a job for a later step.
    */
   continuesChain({ fields, value }: FileJob): boolean {
     const newest = this.newest.get(fields.string("chain_id"));
@@ -424,16 +431,16 @@ export class ImportPlan {
   }
 
   /**
-   * Computes the import `level` of a job, and of all jobs that must be enqueued before it. It uses an explicit stack,
-   * because a long chain of dependencies would overflow the call stack. A reference that would create a cycle is
-   * ignored, so the jobs of a sequence always keep their order.
+   * Computes the `level` of a job and of the jobs that it depends on. The import enqueues level 0 first, then level 1,
+   * and so on. A dependency that would create a cycle is ignored. The search uses an explicit stack, because a long
+   * chain of dependencies would overflow the call stack.
    */
   private async findLevel(first: Related, turn: Turn): Promise<void> {
     const path: { one: Related; next: number; level: number }[] = [];
     const onPath = new Set<Related>();
     const visit = (one: Related): void => {
-      // `level` starts at the level of the previous job in the sequence, and not one higher. The two jobs can be
-      // enqueued together, because this job does not need the previous job's new ID.
+      // Jobs are enqueued in ascending order of `level`. A job in an ordered sequence starts at the same level as the
+      // job before it. It needs no higher level, because it does not refer to that job's new ID.
       path.push({ one, next: 0, level: one.sequence?.jobs[one.sequence.planned - 1]?.level ?? 0 });
       onPath.add(one);
     };

@@ -21,8 +21,9 @@ const agentFields = new Set(["max_iterations", "max_cost_usd", "iteration_timeou
  */
 const optionBytesMax = 6 * limits.webhookUrlBytesMax;
 /**
- * The size limit for `hold_reason` in the imported file, in bytes. The reason can be a question that the job's workflow
- * has asked, so the limit fits the longest valid question, even if every character is escaped.
+ * The size limit for `hold_reason` in the imported file, in bytes. A job can be on hold because it has asked a person a
+ * question, which then serves as the reason. The longest valid question fits, even if every character is escaped in the
+ * JSON.
  */
 const holdReasonBytesMax = 32 * 1024;
 const interruptedReason =
@@ -33,8 +34,9 @@ const sharedLimitReason =
 const placeholderId = formatJobId(1, 1);
 
 /**
- * Returns the size and depth limits for an imported payload. They are higher than for a normal enqueue, because the
- * payload of a chain's job also contains the previous step's result or error, and is nested one level deeper.
+ * Returns the size and depth limits for an imported payload. They are higher than for a normal enqueue to allow for
+ * jobs in a chain. The server wraps such a job's payload in an object that also holds the previous job's result or
+ * error.
  */
 export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number; payloadDepthMax: number } {
   const addedBytesMax = Math.max(limits.resultBytesMax, 6 * limits.errorBytesMax) + 1024;
@@ -52,8 +54,8 @@ export class ImportRequests {
 
   async of(job: FileJob): Promise<JobRequest> {
     const { fields, value } = job;
-    // Any job with a `hold_reason` is imported as held, including a finished job that still needs an operator's
-    // decision. Corvo 0.3 can export a held job without a reason, so that job gets the reason "held".
+    // Any job with a `hold_reason` is put on hold when it is imported, even if it had already finished. Corvo 0.3 can
+    // export a held job without a reason, so that job gets the reason "held".
     const isHeld = job.state === "held" && !job.awaitsAnswer;
     const holdReason = fields.string("hold_reason", holdReasonBytesMax) || (isHeld ? "held" : "");
     if (holdReason !== "") this.warnings.add("held", value.field);

@@ -15,7 +15,10 @@ export interface Ties {
   readonly parentId: string;
   readonly parentStep: string;
   readonly isDetached: boolean;
-  /** The IDs of the child jobs that this job's unfinished `CALL` steps are waiting for, keyed by step name. */
+  /**
+   * The IDs of the child jobs that this job's workflow has started and is still waiting for, keyed by the name of the
+   * step that started each child.
+   */
   readonly children: ReadonlyMap<string, string> | undefined;
   readonly dependencies: readonly string[];
   readonly sequence: string | undefined;
@@ -81,8 +84,8 @@ export function findOmissions(
     const parent = byId.get(job.parentId);
     if (parent?.children?.get(job.parentStep) === job.id) need(job, parent, "withoutParent");
     else if (job.parentStep !== "" && !job.isDetached) omit(job, "withoutParent");
-    // A job is skipped if one of its dependencies cannot be imported. A dependency that only the caller's state filter
-    // excluded does not count, because it may still exist on this server.
+    // A job is skipped if one of its dependencies cannot be imported. However, the job is kept if the dependency was
+    // merely left out by the caller's filter on job states, because the dependency may still exist on this server.
     for (const other of job.dependencies.map((id) => byId.get(id)))
       if (other !== undefined && other.fate !== "filtered") need(job, other, "withoutDependency");
     if (job.sequence === undefined) continue;

@@ -21,10 +21,10 @@ const jsonBytesMax = 64 * 1024 * 1024;
 type ReadArchive = (part: Buffer) => Iterable<Uint8Array>;
 
 /**
- * Receives the body of a restore request, which can be a backup archive, JSON that contains an archive, or a JSON
- * export of jobs. The format is detected from the first bytes, regardless of the Content-Type. With `jobsOnly`, an
- * archive inside the JSON is ignored. `hold` is called with the number of bytes that are buffered in memory, and the
- * caller must release that memory reservation afterwards.
+ * Receives the body of a restore request, which can be a binary backup, the same backup wrapped in JSON, or a JSON
+ * export of jobs. The format is detected from the first bytes, regardless of the Content-Type. With `jobsOnly`, a
+ * backup inside the JSON is ignored. `hold` is called to reserve memory for the bytes that are buffered, and the caller
+ * must release that memory afterwards.
  */
 export async function receiveBackup(
   context: BackupDeps,
@@ -124,7 +124,7 @@ export class RestoreQuery {
   readonly namespace: string;
   readonly state: readonly string[];
   readonly cluster: string | undefined;
-  /** Whether only the jobs of a JSON backup are imported, and its archive is ignored. */
+  /** Whether to import only the list of jobs in a JSON backup, and ignore the full backup in its `archive` field. */
   readonly jobsOnly: boolean;
 
   constructor(private readonly query: URLSearchParams) {

@@ -63,9 +63,9 @@ export async function restoreInto(root: string, file: BackupFile, request: Resto
 }
 
 /**
- * Finds out which namespaces one shard's part of the backup contains. This reads the part an extra time, so that only
- * one shard's state is in memory at once. Inconsistencies are ignored here, because they are reported when the part is
- * restored.
+ * Returns the namespaces that one shard of the backup contains. It loads the shard's state and then discards it, so
+ * that only one shard is in memory at a time. Inconsistent data is ignored here, because it is reported later, when the
+ * shard is read again for the restore.
  */
 async function holdingsOf(part: BackupContent, cluster: string | undefined): Promise<Holdings> {
   const { engine } = await examineBackup({ ...part, onInconsistent() {}, onExamined() {} }, cluster);
@@ -85,7 +85,10 @@ export async function examine(file: BackupFile, request: RestoreRequest = {}): P
   return together(found);
 }
 
-/** Returns the number of shards of the restored server, and throws if the backup cannot be restored into that many. */
+/**
+ * Returns how many shards the restored server will have. Throws if the request asks to change the number of shards,
+ * which is possible only for a single-shard backup.
+ */
 function shardsFor({ length }: readonly BackupFile[], { shards = length }: RestoreRequest): number {
   if (shards === length || length === 1) return shards;
   throw new RestoreImpossible(

@@ -49,8 +49,8 @@ export class RestoreWarnings {
   }
 
   /**
-   * Returns the warnings. `replaced` is the server's current state, which the backup will replace. If it is given, only
-   * the API keys that the restore would make valid again are listed. Otherwise all valid keys in the backup are listed.
+   * Returns the warnings to show for a restore, including a list of the API keys that will be valid afterwards. If you
+   * pass the server's current state as `replaced`, keys that are already valid now are left out of that list.
    */
   sentences(replaced?: Keys): string[] {
     if (replaced && hadKeys(replaced) && !this.hadKeys) return [...this.others, authenticationOffWarning];

@@ -34,7 +34,7 @@ import { RestoreWarnings } from "./restore-warnings.js";
 /**
  * The folder inside the data directory in which a restore builds the new data. A file named `ready` marks that data as
  * complete, and `applyPendingRestore` then replaces the old data with it. A crash at any point leaves either the old or
- * the new data. The folder is deleted with all its content, so it has a name that no user would choose.
+ * the new data. The name is one that no user would choose, because the server deletes this folder with all its content.
  */
 export const staging = "corvo-restore.tmp";
 /** This folder keeps the data that the last restore replaced, until the next restore. */
@@ -95,8 +95,8 @@ export class IncomingBackup {
   }
 
   /**
-   * Validates the complete archive and, unless this is a dry run, prepares its data for the server's next start.
-   * Nothing is replaced if the caller has disconnected or lost its access in the meantime.
+   * Validates the uploaded backup and, unless this is a dry run, prepares it to replace the server's data at the next
+   * start. Nothing is replaced if the caller has disconnected or lost its access in the meantime.
    */
   async finish(request: { cluster?: string; validateOnly: boolean }): Promise<Restored> {
     const { context, dir } = this;
@@ -127,8 +127,8 @@ export class IncomingBackup {
       });
       await Promise.all(shards.map(({ replica }) => replica.close(restarting)));
       try {
-        // The server kept handling requests during the upload, so other nodes may have joined it, or it may have issued
-        // more fencing tokens. Both conditions are checked again now that the shards have stopped accepting commands.
+        // The server kept handling requests during the upload. Now that it has stopped, check again that no other node
+        // has joined it, and that it has not issued a fencing token that the restored server would issue again.
         assertAlone(context);
         if (lastFenceOf(context) > fenceFloor)
           throw rejected(
@@ -194,8 +194,8 @@ const mebibytes = (bytes: number): string => `${Math.ceil(bytes / 1048576)} MiB`
 /** Throws if a restore would use the space that the running server needs for its log. */
 async function assertRoom({ options, shards }: BackupDeps, bytes: number): Promise<void> {
   const { freeBytes } = await diskSpace(resolve(options.dataDir));
-  // Besides its data, each restored shard needs disk space for its open log segment, its spare log segments and the
-  // space reserved for its archive. The running server does not release any space until it has been replaced.
+  // Besides its data, each restored shard needs disk space for its current and spare Raft log files, and a reserve for
+  // storing finished jobs. All of this must fit next to the current data, which stays on disk during the restore.
   const needed = bytes + shards.length * (4 * options.logSegmentBytes + options.archiveReserveBytes);
   if (shards.some(({ isDiskFull }) => isDiskFull) || freeBytes < needed)
     throw noRoom(`: ${mebibytes(freeBytes)} are free, and ${mebibytes(needed)} are needed`);
@@ -329,8 +329,8 @@ export class RestoreRejected extends Error {
 }
 
 /**
- * Opens a backup file and passes it to `run`. The archive inside a JSON backup is first extracted to the temporary file
- * `unpacked`.
+ * Opens a backup file and passes it to `run`. If the file is a JSON document with a binary backup embedded in it, that
+ * backup is first extracted to the temporary file `unpacked`.
  */
 export async function withArchive<T>(
   path: string,

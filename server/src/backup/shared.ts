@@ -13,8 +13,8 @@ export class AdminShared {
   readonly backup = new OneAtATime("BACKUP_RUNNING", "a backup");
   readonly restore = new OneAtATime("RESTORE_RUNNING", "a restore");
   /**
-   * Limits the total memory that running imports use to track the relations between jobs. One API key can use a third
-   * of this budget.
+   * Limits the memory that all running imports together use to track how their jobs depend on each other. One API key
+   * can use a third of this memory.
    */
   readonly plans: Budget;
 

@@ -45,9 +45,9 @@ export async function admit(
 }
 
 /**
- * Returns what a new node needs to know: the cluster's ID, the cluster key and the other nodes' addresses. A node whose
- * data gets corrupted needs the addresses of its peers to ask them for a fresh copy. That can happen to either node at
- * any time, so this node first saves the new node's address in its own cluster file.
+ * Returns what a new node needs to know: the cluster's ID, the cluster key and the other nodes' addresses. It first
+ * saves the new node's address in this node's `cluster.json`, so that this node can ask the new node for a fresh copy
+ * if its own data gets corrupted.
  */
 async function introduction({ nodes, fileStore, keyForNew }: Membership, added: NodeInfo): Promise<Introduction> {
   const all = nodes.all();
@@ -112,8 +112,8 @@ function assertShards(given: number, shards: number): void {
 }
 
 function assertFits({ shardCount, shard, member: node }: JoinClusterRequest, shards: number): void {
-  // The check is skipped if the request has neither a Raft ID nor a shard count. Such a request adds a node that is
-  // waiting for `corvo cluster add`, and that node reports its shard count later, when the leader connects to it.
+  // Skip the comparison of shard counts if the request has neither a Raft ID nor a shard count. Such a request comes
+  // from `corvo cluster add`, and the new node reports its shard count later, when the leader connects to it.
   if (node !== 0n || shardCount !== 0) assertShards(shard === 0 ? shardCount || 1 : 0, shards);
   if (node > BigInt(Number.MAX_SAFE_INTEGER))
     throw joinError("The field `member` must be a node number of at most 2^53 - 1.");

@@ -33,7 +33,9 @@ type WaitingNode = NodeInfo & { shards?: number };
 
 /** The first message that the leader sends to a waiting node, as one line of JSON. */
 interface Greeting {
-  /** The address that the leader used to connect to the waiting node, which saves it as its own peer address. */
+  /**
+   * The address at which the leader reached the node that is being added. That node saves it as its own peer address.
+   */
   peerAddress: string;
   peerProtocol: number;
 }

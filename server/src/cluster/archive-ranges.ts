@@ -1,5 +1,5 @@
-// Lets a node download a byte range of another node's archive, in order to repair its own damaged copy of that range.
-// This file has both the client and the handler for that request.
+// Lets a node repair a damaged part of its archive (the files that store finished jobs) by downloading the same bytes
+// from another node. This file has both the client and the handler for that request.
 import { pipeline } from "node:stream/promises";
 import type { OpenedReplica } from "@corvo/replica";
 import type { ArchiveItem, ArchiveRange } from "@corvo/storage";
@@ -25,8 +25,8 @@ interface NodeIdentity {
 const nameOf = ({ clusterId, shard, id }: NodeIdentity): string => `${clusterId}/${shard}/${id}`;
 
 /**
- * Fetches one byte range of another node's archive. The result has the records in that range, and markers for the parts
- * that are empty or damaged on that node. Rejects if the response is incomplete.
+ * Downloads one byte range of another node's archive of finished jobs. The result has the records in that range, and
+ * markers for the parts that are empty or damaged on that node. Rejects if the response is incomplete.
  */
 export function fetchArchiveRange(
   http: PeerHttp,

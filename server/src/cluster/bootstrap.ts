@@ -50,10 +50,10 @@ async function clusterFiles(options: ServerOptions): Promise<ClusterFile[]> {
 }
 
 /**
- * Returns the content of this node's cluster file, or undefined if the node runs alone or must bootstrap a new cluster.
- * A node with an empty data directory first joins the cluster given by `--join` or `--discover`. If the node has lost
- * its data and its former peers are still trying to connect to it, it joins their cluster. `damaged` is true if the
- * previous attempt to start found corrupt data.
+ * Returns the content of this node's `cluster.json`, or undefined if the node runs alone or must bootstrap a new
+ * cluster. A node with an empty data directory first joins the cluster given by `--join` or `--discover`. If the node
+ * has lost its data and its former peers are still trying to connect to it, it joins their cluster. `damaged` is true
+ * if the previous attempt to start found corrupt data.
  */
 export async function findCluster(
   options: ServerOptions,

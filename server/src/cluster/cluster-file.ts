@@ -77,8 +77,8 @@ export function isKeyReplaced([newest]: readonly Uint8Array[], { key }: ClusterF
 }
 
 /**
- * Reads the cluster file, which is stored twice, and repairs either copy if it is damaged or missing. Returns undefined
- * if neither copy exists, which means that the node has never had a peer port.
+ * Reads `cluster.json`, which is stored twice, and repairs either copy if it is damaged or missing. Returns undefined
+ * if neither copy exists, which means that this node has never listened for other nodes.
  */
 export async function readClusterFile(dataDir: string): Promise<ClusterFile | undefined> {
   const root = resolve(dataDir);

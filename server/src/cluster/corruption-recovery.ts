@@ -8,7 +8,10 @@ import { damageIn, logDamage } from "./damage.js";
 import type { Membership } from "./membership.js";
 import { randomRaftId } from "./node-info.js";
 
-/** Restarts a running node so that it can rejoin the cluster, when its replica has stopped because of corruption. */
+/**
+ * Handles data corruption that is found while a node is running. It restarts the node, which then rejoins the cluster
+ * and gets a fresh copy of the data.
+ */
 export class CorruptionRecovery {
   private isClosed = false;
   /** Whether the replica has stopped because of corruption and serves no more requests. */
@@ -29,9 +32,10 @@ export class CorruptionRecovery {
   ) {}
 
   /**
-   * Handles the error that has stopped the replica. Returns false if the node cannot recover and the process must exit.
-   * Otherwise the node restarts. After the restart, it replaces damaged data with a copy from the leader. If it instead
-   * has committed entries that the leader lacks (`Diverged`), it waits for an operator.
+   * Tries to recover from the error that has stopped the replica, by restarting the node. Returns false if the node
+   * cannot recover and the process must exit. If the node's data is damaged, the restarted node replaces it with a copy
+   * from the leader. If the node has committed entries that the leader lacks (`Diverged`), it waits for an operator
+   * instead.
    */
   recover(cause: unknown): boolean {
     if (cause instanceof Diverged) {
@@ -66,7 +70,7 @@ export class CorruptionRecovery {
     this.restartWith({ rejoin: { member: randomRaftId(), ...this.file.content.rejoin, reason, hidden: true } });
   }
 
-  /** Records in the cluster file what the next start has to do, and then restarts the node. */
+  /** Restarts the node, after saving `note` in `cluster.json` to tell the next start what to do. */
   private restartWith(note: Partial<ClusterFile>): void {
     if (this.isClosed) return;
     this.isClosed = true;

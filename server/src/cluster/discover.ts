@@ -119,9 +119,9 @@ function ask(links: TlsLinks, address: string): Promise<string> {
 const listenMs = 1500;
 
 /**
- * Listens briefly for connections from the nodes of a cluster that this node used to belong to. Without this check, a
- * cluster's first node would bootstrap a second cluster after losing its data. Resolves with the URL of a node that
- * connects, or with undefined if none does. Rejects with `JoinRejected` if a node connects with an unknown cluster key,
+ * Checks whether this node used to belong to a cluster, so that a node that has lost its data does not bootstrap a
+ * second cluster. It listens briefly for former peers that are trying to reconnect, and resolves with the URL of one,
+ * or with undefined if none connects. Rejects with `JoinRejected` if a peer connects with an unknown cluster key,
  * because its URL cannot be learned then.
  */
 export async function findFormerCluster(

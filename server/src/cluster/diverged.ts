@@ -1,6 +1,7 @@
-// A node has diverged if it holds committed entries that the leader lacks. That happens only when another node has lost
-// data without noticing, so this node may have the last copy of acknowledged jobs. It neither votes nor serves, changes
-// nothing on its disk, and stays up so that its alert keeps firing until an operator decides what to do.
+// Keeps a node out of service if it has diverged, which means that it holds committed entries that the leader lacks.
+// That happens only when another node has lost data without noticing, so the diverged node may have the last copy of
+// acknowledged jobs. The diverged node does not vote, serve requests or change its disk. It keeps running so that its
+// alert keeps firing until an operator decides what to do.
 import { sleepOrAbort } from "@corvo/protocol";
 import type { ServerOptions } from "../config/options.js";
 import { optionsOfShard } from "../config/shard-directories.js";
@@ -12,8 +13,9 @@ import type { StartState } from "./startup-responses.js";
 const reminderMs = 10 * 60_000;
 
 /**
- * Blocks the startup if a shard has diverged, which means that it has committed entries that the leader lacks. It then
- * logs an error regularly, and rejects when `signal` is aborted. If no shard has diverged, it returns at once.
+ * Prevents the node from starting if one of its shards has diverged, which means that the shard has committed entries
+ * that the leader lacks. In that case, this function keeps logging an error until `signal` is aborted, and then
+ * rejects. Otherwise it returns at once.
  */
 export async function waitIfDiverged(
   options: ServerOptions,

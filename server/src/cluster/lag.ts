@@ -17,8 +17,9 @@ export class Lag {
   }
 
   /**
-   * Reports whether a follower with this applied index is behind. After a start, it is behind until it has caught up
-   * once. From then on, it is behind whenever it lacks an entry that the leader had applied five seconds ago.
+   * Reports whether this follower lags behind the leader, given its applied index. It counts as behind at startup, and
+   * whenever it lacks an entry that the leader had applied five seconds ago. In both cases, it stays behind until it
+   * has fully caught up.
    */
   isBehind(applied: number, nowMs: number): boolean {
     const latest = this.samples.at(-1);

@@ -133,8 +133,8 @@ export class LeaderHealth {
     const nowMs = clock.monotonicMs();
     this.countSyncs();
     this.speed.sample();
-    // If this node has given up leadership and its disk is still far slower than another node's, it stays ineligible
-    // for longer, so that load balancing does not make it a leader again.
+    // A node that has given up leadership may not lead again for a while. Extend that period as long as its disk is far
+    // slower than another node's, so that load balancing does not make it a leader again.
     if (this.hasResigned && [...this.reports.keys()].some((id) => this.isFarFaster(id)))
       this.resignedUntilMs = nowMs + resignedMs;
     const others = followers();

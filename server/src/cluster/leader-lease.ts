@@ -1,13 +1,16 @@
-// Maintains the leader's lease, which is the period in which no other node can be elected. A leader that was paused or
-// partitioned does not learn at once that it was replaced. It cannot commit writes, but it could still respond from
-// stale state to requests that write nothing, such as a fetch that finds no job or a request with an unknown API key.
-// The lease prevents that.
+// Maintains the leader's lease, which is the period in which no other node can be elected. The lease prevents stale
+// responses from a leader that was paused or partitioned, and does not know yet that it was replaced. Such a leader
+// cannot commit writes. Without the lease, however, it could wrongly report that a queue is empty or that an API key is
+// unknown.
 import type { Clock } from "@corvo/protocol";
 import { defaultTiming } from "@corvo/raft";
 import { detach } from "../util/uncaught.js";
 
 export interface LeaseTimes {
-  /** How long the lease lasts after a majority has confirmed it, counted from when the confirmation was requested. */
+  /**
+   * How long a leader may assume that it is still the leader, counted from the moment it asked a majority to confirm
+   * that.
+   */
   leaseMs: number;
   renewMs: number;
 }
@@ -19,14 +22,16 @@ export interface LeaseTimes {
  */
 export class LeaderLeaseTimes implements LeaseTimes {
   /**
-   * The shortest election timeout of any node. It is never longer than the default timeout, because a node that has
-   * just restarted no longer knows the leader, and may vote before its own, longer timeout has passed.
+   * The shortest election timeout of any node, which limits how long the leader may assume that no other leader has
+   * been elected. It is capped at the default timeout even if all nodes use a longer one, because a node that has just
+   * restarted may vote without waiting for its own timeout.
    */
   #timeoutMs = defaultTiming.electionTimeoutMs;
 
   /**
-   * Shortens the lease if this election timeout is the shortest so far. A value of 0 means the default timeout. Call
-   * this for each node before that node can take part in confirming the lease.
+   * Takes one node's election timeout into account, and shortens the leader's lease if that timeout is the shortest so
+   * far. A value of 0 means the default timeout. Call this for each node before it can count towards the majority that
+   * renews the lease.
    */
   consider(electionTimeoutMs: number): void {
     if (electionTimeoutMs > 0) this.#timeoutMs = Math.min(this.#timeoutMs, electionTimeoutMs);
@@ -41,14 +46,17 @@ export class LeaderLeaseTimes implements LeaseTimes {
 }
 
 /**
- * How long to wait for a majority to confirm the lease. The timeout is long because even a late confirmation is useful:
- * it lets the node serve the requests that were already waiting when the confirmation was requested.
+ * How long the leader waits for a majority to confirm that it is still the leader. The timeout is long because even a
+ * late confirmation lets the node serve the requests that were already waiting when it asked.
  */
 const roundMsMax = 5000;
 
-/** Keeps a lease up to date by regularly asking a majority for confirmation. */
+/**
+ * Renews the leader's lease, the period in which no other node can become the leader, by regularly asking a majority of
+ * the nodes for confirmation.
+ */
 export class LeaderLease {
-  /** The monotonic time at which the lease expires. */
+  /** The monotonic time until which the last confirmation from a majority remains valid. */
   untilMs = Number.NEGATIVE_INFINITY;
   #cancel: (() => void) | undefined;
   #isStopped = false;
@@ -77,8 +85,8 @@ export class LeaderLease {
   }
 
   /**
-   * Asks a majority to confirm the lease now, and extends the lease if it does. The lease is counted from the time of
-   * the request, because the response may have waited in a socket while this process was paused.
+   * Extends the leader lease if a majority of nodes confirms that the leader has not changed. The extension is counted
+   * from when the request was sent, because the response may have waited in a socket while this process was paused.
    */
   async ask(timeoutMs: number): Promise<boolean> {
     const askedMs = this.clock.monotonicMs();

@@ -1,5 +1,5 @@
-// Checks at startup that the log has not lost acknowledged entries. It compares the log with the newest snapshot, and
-// uses the cluster file to detect a reboot after which unsynced entries may be missing.
+// Checks at startup that the Raft log has not lost acknowledged entries. It compares the log with the newest snapshot.
+// It also uses `cluster.json` to detect a machine reboot, which may have lost entries that were not yet synced to disk.
 import { readFileSync } from "node:fs";
 import { uptime } from "node:os";
 import { decodeConf } from "@corvo/raft";
@@ -25,8 +25,8 @@ export async function assertLogReachesSnapshot(storage: Storage, durable: boolea
   if (hasOthers(newest, storage.identity.nodeId)) throw new DataDirectoryError("log", what);
   if (durable) throw new DataDirectoryError("log", `${what}, unless the server ran with --durable=false`);
   const usable = await newestIntact(storage);
-  // If the newest snapshot is damaged, the node starts from an older snapshot. The log needs no reset if it reaches
-  // that older snapshot.
+  // If the newest snapshot is damaged, the node starts from an older one. The log has to be reset only if it ends
+  // before that snapshot too.
   if (usable === undefined || usable.index <= log.lastIndex) return;
   logger.warn("the end of the log is missing; continuing from the snapshot", {
     last_index: log.lastIndex,

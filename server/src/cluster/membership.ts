@@ -120,8 +120,8 @@ export class Membership implements Cluster {
   /** The address of the peer port, once it is open. */
   listensOn: string | undefined;
   /**
-   * Returns the engine level (the version of the state machine's behavior) of shard 0. Every other shard uses this
-   * function to adopt the same level. In shard 0 itself, this field is undefined.
+   * Returns the version of the state machine's behavior that shard 0 runs, so that this shard can switch to the same
+   * version. In shard 0 itself, this field is undefined.
    */
   followsLevel: (() => number) | undefined;
 
@@ -403,7 +403,8 @@ export class Membership implements Cluster {
    */
   async leave(): Promise<string | undefined> {
     if (!(await this.nodes.handOver())) return undefined;
-    // This node stops being the leader as soon as the election starts, so it must wait briefly to learn which node won.
+    // The handover starts an election, and this node steps down before the winner is known. Wait briefly to learn which
+    // node won.
     return (await this.nodes.whenLeader(this.options.cluster.timing.electionTimeoutMs))?.name;
   }
 
@@ -431,7 +432,10 @@ export class Membership implements Cluster {
     await this.fileStore.settled();
   }
 
-  /** Updates the lease and the connections after the leader, the list of nodes or an address has changed. */
+  /**
+   * Updates this node's leader lease and its connections to other nodes. It runs after the leader, the list of nodes or
+   * a node's address has changed.
+   */
   private onClusterChanged(): void {
     if (this.opened === undefined || this.clusterNodes === undefined) return;
     this.elections.seen(this.opened.raft.leaderId, this.clock.monotonicMs());
@@ -440,9 +444,9 @@ export class Membership implements Cluster {
     this.hasPeers = [...voters, ...learners, ...all.map(({ id }) => id)].some((id) => id !== this.self.id);
     this.lease.follow(this.hasPeers && this.leads);
     this.abandonSilentLeader();
-    // A node with damaged data rejoins under a new Raft ID, and the leader removes the old ID. If this node's ID has
-    // been removed, it may therefore have to restart to finish rejoining. The check is needed here because a removed
-    // node no longer connects to the other nodes, so they cannot notify it.
+    // If this node was removed because its data is damaged, it must restart to rejoin under a new Raft ID. The node has
+    // to notice the removal by itself here. The other nodes cannot tell it, because a removed node no longer connects
+    // to them.
     if (this.clusterNodes.removed().has(this.self.id)) this.recovery.replaced();
     // Until the replicated state lists this node, the node does not know its peers. The list of allowed peers is then
     // left unset, so that any node with the cluster key can connect.
@@ -507,7 +511,7 @@ export class Membership implements Cluster {
         reason: message,
       });
     if (this.recovery.replaced()) return;
-    // The process exits only when this node is removed from shard 0, which is the last step of removing a node.
+    // A node is removed from shard 0 last. The process therefore keeps running when it is removed from any other shard.
     if (this.self.shard > 0) return this.log.warn("this node was removed from a shard", { shard: this.self.shard });
     this.onFatal(
       "to rejoin the cluster, start this node with an empty data directory and --join",

@@ -111,7 +111,7 @@ export class NodeReports {
   private readonly ownPace = new RateMeter();
   private disk = { freeBytes: 0n, bytes: 0n, atMs: Number.NEGATIVE_INFINITY };
 
-  /** `member` is this node's Raft ID, or 0 if the node cannot have peers. */
+  /** `member` is this node's Raft ID, or 0 on a standalone server that cannot be part of a cluster. */
   constructor(
     private readonly dataDir: string,
     private readonly clock: Clock,

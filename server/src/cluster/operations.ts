@@ -56,8 +56,8 @@ export async function drainNode(membership: Membership | undefined, name: string
 }
 
 export async function undrainNode(membership: Membership | undefined, name: string) {
-  // A drained node can end up as the only node of its cluster, after the others are removed. Undraining it must still
-  // work, so the check for peers is skipped if the named node is drained.
+  // An operator must be able to undo a drain (which stops a node from leading) even after all other nodes have been
+  // removed. We therefore skip the usual check that the cluster has several nodes if the named node is drained.
   const { nodes } = membership?.isDrained(name) ? membership : withPeers(membership);
   const refusal = await nodes.setDrained(name, false);
   if (refusal !== undefined) throw toRpcError(refusal);

@@ -163,10 +163,12 @@ export class PeerHttp {
   }
 
   /**
-   * Chooses the connection for a request. The first choice is the oldest connection that has room for another stream
-   * and is not marked `isRetired`. If there is none, a new connection is opened. If `connectionsMax` connections are
-   * already open, a retired connection with room is used, or else the newest connection. Retired connections count
-   * towards `connectionsMax`, because long-running streams can keep them open indefinitely.
+   * Chooses the connection for a request, in this order of preference:
+   * - The oldest connection that has room for another stream and has not been reported as overloaded (`isRetired`).
+   * - A new connection, if fewer than `connectionsMax` are open. Overloaded connections count towards that limit,
+   *   because long-running streams can keep them open indefinitely.
+   * - An overloaded connection that has room.
+   * - The newest connection.
    */
   #connectionTo(address: string): Connection {
     const open = [...this.#dialled].filter(
@@ -302,8 +304,8 @@ const msPerReset = 1000 / 25;
 class ResetAllowance {
   #open = 0;
   /**
-   * The monotonic time at which all past stream resets will have stopped counting towards the `resetsBurst` limit. Each
-   * reset moves this time forward by `msPerReset`.
+   * Tracks the rate of HTTP/2 stream resets as a leaky bucket. This is the monotonic time at which the bucket will be
+   * empty, and each reset moves it forward by `msPerReset`.
    */
   #forgottenMs = 0;
 

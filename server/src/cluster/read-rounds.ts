@@ -21,7 +21,10 @@ export class ReadRounds {
   /** The reads that wait for the next round. */
   #next = new Set<Read>();
 
-  /** `confirm` runs one round of confirmation with the other nodes, and must never reject. */
+  /**
+   * `confirm` asks the other nodes whether this node's state is up to date. The promise that it returns must never
+   * reject.
+   */
   constructor(
     private readonly clock: Clock,
     private readonly confirm: () => Promise<boolean>,

@@ -1,5 +1,5 @@
-// Lets a node with corrupt data ask the leader to replace its Raft ID with a new one. This file has both the client and
-// the leader's handler for that request.
+// Lets a node whose data is corrupt rejoin the cluster as a new Raft member, by asking the leader to replace the node's
+// Raft ID. This file has both the client and the leader's handler for that request.
 import { once } from "node:events";
 import type { ServerHttp2Stream } from "node:http2";
 import { isRefusal } from "@corvo/protocol";

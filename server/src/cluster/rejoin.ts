@@ -1,7 +1,6 @@
 // Makes a node with corrupt data rejoin its cluster during startup. After the leader has accepted the node, the old
-// data is moved to a separate directory. That directory is deleted only when the node is a voter again. Until then, if
-// a record turns out to be damaged in the leader's archive too, the node can look for an intact copy in its old
-// archive.
+// data is moved to a separate directory, which is kept until the node is a voter again. If a finished job's record
+// turns out to be damaged on the leader too, the node can look for an intact copy in that directory.
 import { mkdir, readdir, rename, rm } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { sleepOrAbort } from "@corvo/protocol";

@@ -80,7 +80,8 @@ export class CommandRelay {
   private async serve(stream: ServerHttp2Stream): Promise<void> {
     const outcome = await this.execute(deserialize(await buffer(stream)));
     stream.respond({ ":status": 200 });
-    // SHUTTING_DOWN becomes NOT_LEADER, because the sender is not shutting down and can retry with the next leader.
+    // The node that relayed this command is not shutting down itself. Send it NOT_LEADER instead of SHUTTING_DOWN, so
+    // that it can retry with the next leader.
     stream.end(serialize(isRefusal(outcome) && outcome.reason === "SHUTTING_DOWN" ? notLeader() : outcome));
   }
 }

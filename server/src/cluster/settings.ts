@@ -27,14 +27,13 @@ function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: 
 }
 
 /**
- * Combines the retention and deletion flags of all nodes, and returns the effective values in milliseconds and bytes. A
- * job is deleted only when the flags of all nodes allow it. The job's data is then erased from the disk within the
- * shortest `--erase-within` of any node. The result is thus the same whichever node is the leader.
+ * Combines the retention flags of all nodes, so that the same values apply whichever node is the leader. The longest
+ * retention period wins, and so does the shortest `--erase-within`. Durations are in milliseconds and sizes are in
+ * bytes.
  *
- * Omitting a flag never shortens a retention period, because the previous period is stored with the jobs and still
- * applies, even after a restore. There is one exception. If you omit a flag for one job state, such as
- * `--retention-dead`, and its previous value was no longer than `--retention`, that state follows the current
- * `--retention`, even if you have just lowered it.
+ * If a node omits a retention flag, the value that was last used still applies, even after a restore. The exception is
+ * a flag for one job state, such as `--retention-dead`, whose last value was no longer than `--retention`. If you omit
+ * that flag, the state uses the current `--retention`, even if you have just lowered it.
  */
 export function deletionSettings(deps: SettingsDeps) {
   const all = flagsOfNodes(deps).map(([, flags]) => flags);
@@ -42,9 +41,9 @@ export function deletionSettings(deps: SettingsDeps) {
   const lastGeneralMs = Math.max(limits.retentionMsDefault, ...logged.map(({ generalMs }) => generalMs));
   const generalOf = (flags: SharedFlags): number => Number(flags.retention || lastGeneralMs);
   const longest = (state: "completed" | "dead" | "cancelled"): number => {
-    // The replicated state stores the retention period that was last used for each job state. If that period is longer
-    // than the stored `--retention`, it came from a flag such as `--retention-dead`, and it still applies if that flag
-    // is now omitted.
+    // Keep honoring a flag such as `--retention-dead` even if it is omitted after a restart. The replicated state
+    // stores the last retention period for each job state. A period that is longer than the stored general
+    // `--retention` must have come from such a flag.
     const lastMs = logged.map(({ generalMs, [`${state}Ms` as const]: ms }) => (ms > generalMs ? ms : 0));
     const periodOf = (flags: SharedFlags) =>
       Number(flags[`retention-${state}`] || Math.max(generalOf(flags), ...lastMs));
@@ -71,8 +70,9 @@ export interface SettingDifference {
 }
 
 /**
- * Returns the flags whose values differ between nodes. It also returns retention flags that are now omitted but whose
- * previous value still applies. A node is left out of a flag's comparison if its version lacks that flag.
+ * Returns the flags whose values differ between nodes, ignoring nodes whose Corvo version does not have the flag. It
+ * also returns any retention flag that has been removed from the nodes' settings while the cluster still uses its
+ * previous value.
  */
 export function settingDifferences(deps: SettingsDeps): SettingDifference[] {
   const nodes = [...new Map(flagsOfNodes(deps))].sort(([a], [b]) => a.localeCompare(b));

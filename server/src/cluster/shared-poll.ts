@@ -13,7 +13,7 @@ export class SharedPoll {
     private readonly value: () => unknown,
   ) {}
 
-  /** Resolves when the value has changed, and after 100 ms at the latest. */
+  /** Resolves when the polled value has changed, or after 100 ms if it has not. */
   changed(): Promise<void> {
     return (this.running ??= this.poll());
   }

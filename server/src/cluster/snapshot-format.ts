@@ -8,11 +8,12 @@ import type { ArchiveItem, ArchivePlace } from "@corvo/storage";
  * and its length (u32, little-endian).
  */
 const part = {
-  /** The header is JSON with the snapshot's metadata and the Raft message that announces the snapshot. */
+  /** This part is JSON with the snapshot's metadata and the Raft message that announces the snapshot. */
   head: 1,
   /**
-   * A record part holds one item of the archive. Its fields are the type (u8, see `itemTypes`), the segment (u32), the
-   * offset (u32) and the sequence number (f64), followed by the item's bytes.
+   * This part holds one item from the archive of finished jobs. Its fields are the item's type (u8, see `itemTypes`),
+   * its segment file's number (u32), its offset in that file (u32) and the job's sequence number (f64), followed by the
+   * item's bytes.
    */
   record: 2,
   /** A chunk holds the next bytes of the snapshot. */
@@ -27,7 +28,7 @@ const headBytes = 5;
 const itemHeadBytes = 17;
 /** The size limit for one part, which is larger than any archive record or snapshot chunk. */
 const partBytesMax = 64 * 1024 * 1024;
-/** Small parts are combined into writes of at least this size. */
+/** When a snapshot is sent, small parts are combined into writes of at least this size. */
 const groupBytes = 256 * 1024;
 
 /** Thrown if a snapshot transfer is malformed or incomplete. */
@@ -76,7 +77,9 @@ export async function* encodeItems(batches: AsyncIterable<ArchiveItem[]>): Async
   yield start(part.end, 0);
 }
 
-/** Decodes the archive items that `encodeItems` has encoded. Throws if the stream ends too early. */
+/**
+ * Decodes the stored job records that another node has sent using `encodeItems`. Throws if the stream ends too early.
+ */
 export async function decodeItems(stream: AsyncIterable<Uint8Array>): Promise<ArchiveItem[]> {
   const items: ArchiveItem[] = [];
   let isComplete = false;

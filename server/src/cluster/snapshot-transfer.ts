@@ -1,7 +1,7 @@
-// Transfers a snapshot and the archive from the leader to a follower that needs entries which the log no longer
-// contains. The transfer is one bidirectional HTTP/2 request: the follower reports the position at which its archive
-// ends, the leader sends the missing data, and the follower says whether it has installed the snapshot. The leader
-// first asks for that position in a separate request, to calculate how much disk space the follower needs.
+// Sends a snapshot and the archive of finished jobs from the leader to a follower that is too far behind to catch up
+// from the Raft log. The leader first asks where the follower's archive ends, to calculate how much disk space the
+// follower needs. The transfer itself is one bidirectional HTTP/2 request: the follower reports where its archive ends,
+// the leader sends the missing data, and the follower says whether it has installed the snapshot.
 import { once } from "node:events";
 import type { ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import { pipeline } from "node:stream/promises";
@@ -79,8 +79,8 @@ export class SnapshotTransfers {
       stream.on("error", () => {});
       if (this.receives) return stream.respond({ ":status": 409 }, { endStream: true });
       this.receives = true;
-      // Expired archive segments do not count as free space, because this node can delete them only after it has
-      // installed the snapshot.
+      // Check that the disk has room for the transfer. Files of finished jobs that are past their retention do not
+      // count as free space, because this node can delete them only after it has installed the snapshot.
       const totalBytes = Number(headers[snapshotHeader] ?? 0) + Number(headers[archiveHeader] ?? 0);
       const receiving = this.hasRoom(totalBytes + spareBytes).then((hasRoom) => {
         if (hasRoom) return this.receive(stream, totalBytes, received).finally(replaced);
@@ -125,7 +125,10 @@ export class SnapshotTransfers {
     }
   }
 
-  /** Asks a follower where its archive ends. Returns undefined if it does not accept snapshots yet. */
+  /**
+   * Asks a follower how much of the archive of finished jobs it already has. Returns undefined if the follower does not
+   * accept snapshots yet.
+   */
   private async archiveEndOf(address: string): Promise<ArchivePlace | undefined> {
     const stream = this.http.request(address, { ":method": "GET", ":path": endPath }, { endStream: true });
     failWhenIdle(stream);

@@ -27,7 +27,10 @@ export interface MainThread {
   stop?(): void;
 }
 
-/** Samples the durations of recent syncs, both as measured and with the main thread's delays subtracted. */
+/**
+ * Measures how long recent disk syncs of the Raft log took, both with and without the delays caused by a busy event
+ * loop.
+ */
 export class SyncSpeed {
   private samples: { meanMs: number; diskMs: number }[] = [];
   private before: Pick<LogCounters, "syncs" | "syncMsSum">;
@@ -45,10 +48,10 @@ export class SyncSpeed {
     const { idleShare, longestDelayMs } = this.mainThread.measure();
     if (syncs === this.before.syncs) return;
     const meanMs = (syncMsSum - this.before.syncMsSum) / (syncs - this.before.syncs);
-    // The measured sync time includes the time until the busy main thread noticed that the sync had finished. The
-    // disk's own share is estimated in two ways, and the larger result is used. The first way multiplies the measured
-    // time by the fraction of time in which the thread was idle. The second way subtracts the event loop's delays,
-    // which also works for a thread that is never idle.
+    // Estimate how much of the measured sync time was due to the disk, and not to a busy main thread that was late to
+    // notice the end of the sync. We use the larger of two estimates. The first multiplies the measured time by the
+    // fraction of time in which the thread was idle. The second subtracts the event loop's delays, which also works if
+    // the thread is never idle.
     const diskMs = Math.max(meanMs * idleShare, meanMs - turnsPerSync * longestDelayMs);
     this.samples = [...this.samples, { meanMs, diskMs }].slice(-samplesKept);
     this.before = { syncs, syncMsSum };
@@ -61,9 +64,10 @@ export class SyncSpeed {
   }
 
   /**
-   * The shortest recent sync time in milliseconds, excluding the main thread's delays, or 0 if there are too few
-   * samples. The leader compares this minimum with the other nodes' median (`typicalMs`). The comparison deliberately
-   * favors the leader, so that its disk does not look slower when all disks slow down or recover together.
+   * The shortest recent disk sync in milliseconds, not counting event loop delays, or 0 if there are too few samples.
+   * To decide whether its own disk is slow, the leader compares this best case with the other nodes' median
+   * (`typicalMs`). That deliberately favors the leader, so that it does not look slower when all disks slow down or
+   * recover together.
    */
   get leastMs(): number {
     return this.samples.length < samplesKept ? 0 : Math.min(...this.samples.map(({ diskMs }) => diskMs));

@@ -1,4 +1,5 @@
-// Accounts for the disk space that the files of task artifacts use, and cleans up the files of deleted tasks.
+// Tracks the disk space used by artifacts (files that codeQ workers attach to a task's result), and deletes the
+// artifacts of deleted tasks.
 
 import { randomUUID } from "node:crypto";
 import { mkdir, opendir, rm, writeFile } from "node:fs/promises";
@@ -36,14 +37,14 @@ export class ArtifactSpace {
   /** The size of the files that are being written, which the file system may not count yet. */
   private writingBytes = 0;
   /**
-   * The receipt files (records of artifact disk usage) whose tasks did not exist during the previous `sweep`. If such a
-   * task is still missing in the next sweep, its artifacts are deleted.
+   * Tracks the tasks that the previous `sweep` could not find, by the names of the files that record their disk usage.
+   * If such a task is still missing in the next sweep, its artifact files are deleted.
    */
   private missing = new Set<string>();
 
   /**
-   * `term` must return a different number whenever another node may have written artifact files, such as after a change
-   * of leader. The disk usage is then counted again.
+   * `term` tells this class when to recount the disk usage. Its result must change whenever another node may have
+   * written artifact files, for example after a change of leader.
    */
   constructor(
     readonly directory: string,
@@ -55,10 +56,11 @@ export class ArtifactSpace {
   }
 
   /**
-   * Reserves disk space for artifact files, calls `write`, and returns a function that releases the reservation. Throws
-   * if the namespace would then use more space than remains free on the disk, so that other namespaces always have
-   * room. Set `replaces` if `write` overwrites existing files. An overwrite cannot be undone, so the returned function
-   * then keeps the reservation.
+   * Charges artifact files to a namespace's disk usage, and calls `write` to write them. Throws if the namespace would
+   * then use more space than remains free on the disk, so that other namespaces always have room.
+   *
+   * Returns a function that takes the charge back. Set `replaces` if `write` overwrites existing files. That function
+   * then does nothing, because an overwrite cannot be undone.
    */
   async take(receipt: Receipt, write: () => Promise<void>, replaces = false): Promise<() => Promise<void>> {
     const { taskId, namespace, bytes } = receipt;
@@ -117,7 +119,7 @@ export class ArtifactSpace {
     await rm(join(this.receipts, name), { force: true });
   }
 
-  /** Returns how many bytes each namespace uses. */
+  /** Returns how many bytes of artifact files each namespace has stored. */
   private held(): Promise<Map<string, number>> {
     const term = this.term();
     if (this.counted?.term !== term) {

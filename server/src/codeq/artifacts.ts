@@ -1,4 +1,5 @@
-// Stores the artifacts that a worker sends with a task's result, either as files or, in a cluster, with the job itself.
+// Stores the artifacts (attached files) that a codeQ worker sends with a task's result. They are written to a directory
+// or, in a cluster, can be stored inside the job itself.
 
 import { lstat, mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join, relative, resolve, sep } from "node:path";
@@ -41,8 +42,8 @@ export function artifactStorageOf({ artifactSpace, membership, options }: CodeqD
 }
 
 /**
- * The maximum total size, in Base64 bytes, of the artifacts that are stored inside a job instead of as files. For a
- * failed task, they are stored in the job's checkpoint together with the error.
+ * A codeQ task's artifacts (output files) can be stored inside its job instead of as separate files, up to this total
+ * size in Base64 bytes. For a failed task, they go into the job's `checkpoint` field together with the error.
  */
 const withJobBytesMax = 176 * 1024;
 /**

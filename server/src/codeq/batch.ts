@@ -40,10 +40,9 @@ export async function executeBatch(
 const runningMax = 64;
 
 /**
- * Fills in the missing entries of `responses` by calling `respond` with the index of each batch item that has no
- * response yet. The calls start in order, and up to `runningMax` run concurrently. Even a small item can be expensive,
- * because it may copy a whole job, so each call first waits in `readTurns`, which shares the server's time fairly
- * between clients. Throws if the caller has disconnected.
+ * Completes a batch by calling `respond` for each item that has no entry in `responses` yet. The calls start in order,
+ * and up to `runningMax` run concurrently. Each call first waits for this client's turn, so that a batch of expensive
+ * items cannot starve other clients. Throws if the caller has disconnected.
  */
 export async function completeRemaining<T>(
   { readTurns }: CodeqDeps,

@@ -22,7 +22,8 @@ export async function taskCallback(
 ): Promise<Message | number | undefined> {
   const record = event.place && (await deps.archive.read(event.place).catch(ignoreErased));
   const job = record ? deps.replica.engine.readEnded(record) : await endedJob(deps, event.jobId);
-  // A child job inherits the tags of the codeQ task that enqueued it, but is not a task itself, so it is excluded here.
+  // Only codeQ tasks get this callback, and they are recognized by their tag. Child jobs are excluded, because they
+  // inherit the tag from their parent without being codeQ tasks themselves.
   const result = job?.parentId === "" && tagsOf(job)[commandTag] !== undefined ? resultOf(job) : undefined;
   if (job === undefined || result === undefined) return undefined;
   const waitMs = deps.codeq.buckets.webhook.waitMs(event.url, "task_result");
@@ -69,9 +70,9 @@ function traceHeaders(job: JobRecord): Record<string, string> {
 }
 
 /**
- * Looks up a finished job in the archive by its ID. A pending callback normally finds its job by a saved position in
- * the archive. This function is the fallback when that position is no longer valid, for example after a backup was
- * restored into several shards.
+ * Looks up a finished job on disk by its ID. A pending callback normally finds its job by a saved file position. This
+ * function is the fallback when that position is no longer valid, for example after a backup was restored into several
+ * shards.
  */
 async function endedJob({ replica }: Pick<CodeqDeps, "replica">, id: string) {
   const parsed = parseJobId(id);

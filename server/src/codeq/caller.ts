@@ -1,4 +1,5 @@
-// Describes a caller of the codeQ API, and maps the claims of its token to a namespace and to event types.
+// Describes a caller of the codeQ API. The claims in the caller's token determine its namespace and the task types
+// ("event types" in codeQ) that it may work on.
 
 import type { VerifiedToken } from "@corvo/identity";
 import { namespacePattern } from "@corvo/protocol";
@@ -90,7 +91,7 @@ export function namespaceOfToken({ claims, subject }: VerifiedToken, tenancy: Co
   return tenant;
 }
 
-/** Returns the event types that a worker's token lists. */
+/** Returns the task types that a codeQ worker may claim, as listed in its token's `eventTypes` claim. */
 export function eventTypesOf({ claims }: VerifiedToken): string[] {
   const { eventTypes } = claims;
   return Array.isArray(eventTypes)

@@ -92,8 +92,8 @@ export class TaskClaims {
     const untilMs = clock.monotonicMs() + options.waitMs;
     const attempts = new CallParts(call);
     for (;;) {
-      // Wait for this client's turn, so that other clients' reads are not starved. Listing the queues below can be
-      // slow, because there can be 100,000 queues and as many waiting claim requests.
+      // Wait until the read scheduler gives this client a turn, so that it cannot starve other clients. Listing the
+      // queues below can be slow: there can be 100,000 queues, and every waiting claim request lists them.
       await readTurns.next(call);
       // Check that the caller's API key is still valid. Revoking a key interrupts a waiting fetch, but a revocation
       // between two fetches would otherwise go unnoticed.
@@ -182,8 +182,8 @@ async function lease(
   const bytes = encode(FetchBatchRequestSchema, request);
   const { command } = validated(deps, call, commandRule(Verb.FETCH_BATCH), bytes);
   const query = { queues, leaseSeconds: leaseDuration, workerId, hostname: "" };
-  // The fetch's memory is reserved separately from that of the claim request, because even a tiny request can expand
-  // into a fetch that lists 100 queues.
+  // Reserve extra memory for the fetch while it waits. Even a tiny codeQ claim request can expand into a fetch that
+  // lists 100 queues, so the memory reserved for the request itself is not enough.
   const memory = deps.codeqMemory.forClaim(call, waitMs > 0 ? memoryOfFetch(bytes.length, queues.length) : 0);
   let response: Uint8Array | undefined;
   try {

@@ -53,11 +53,14 @@ const keyBytesMax = 128;
  */
 const deletedMax = 16;
 
-/** Enqueues a job for each new task. */
+/** Creates tasks for the codeQ-compatible API. Each task is stored as a Corvo job. */
 export class TaskCreator {
   constructor(private readonly deps: CodeqDeps) {}
 
-  /** Creates a task and returns its job. If the idempotency key is already in use, it returns the existing job. */
+  /**
+   * Creates a codeQ task, and returns the Corvo job that stores it. If the idempotency key is already in use, it
+   * returns the existing job.
+   */
   async create(call: Call, task: NewTask): Promise<JobBrief> {
     const key = keyOf(task.idempotencyKey);
     let suffix = "";
@@ -76,16 +79,16 @@ export class TaskCreator {
     );
   }
 
-  /** Adds a task and returns only the ID of its job. */
+  /** Creates a codeQ task, which is stored as a Corvo job. Unlike `create`, it returns only that job's ID. */
   async createId(call: Call, task: NewTask): Promise<string> {
     if (task.idempotencyKey !== "") return (await this.create(call, task)).id;
     return this.add(call, task, "");
   }
 
   /**
-   * Creates tasks with a single batch enqueue, and returns their job IDs. If the batch is rejected, it tries again with
-   * only the valid tasks, and then with one batch for each queue. The ID is undefined for a task that was skipped,
-   * rejected or a duplicate. Call `createId` for such a task to get its ID or its error.
+   * Enqueues codeQ tasks as one batch, and returns the ID of the job that stores each task. If the batch is rejected,
+   * it tries again with only the valid tasks, and then with one batch for each queue. The ID is undefined for a task
+   * that was skipped, rejected or a duplicate. Call `createId` for such a task to get its ID or its error.
    */
   async addTogether(call: Call, tasks: readonly (NewTask | undefined)[]): Promise<(string | undefined)[]> {
     const { codeq, payloadBytesMax } = this.deps.options;
@@ -178,7 +181,8 @@ function requestOf(task: NewTask, idempotencyKey: string, settings: CodeqSetting
   const queue = queueOf(command);
   if (!isCommand(command)) throw invalidRequest("invalid command");
   let tags: Record<string, string> | undefined;
-  // A task with a webhook always gets `commandTag`, because that tag makes the webhook use codeQ's payload format.
+  // `commandTag` stores the codeQ task type if it differs from the queue name. The tag is also set whenever there is a
+  // webhook, because it makes the webhook use codeQ's payload format.
   if (command !== queue || webhook !== "") (tags ??= {})[commandTag] = command;
   if (traceState !== "") (tags ??= {})[traceStateTag] = traceState.slice(0, 512);
   const most = Math.min(maxAttempts > 0 ? maxAttempts : settings.maxAttemptsDefault, limits.attemptsMax);

@@ -99,14 +99,20 @@ export class TaskHolder {
     return undefined;
   }
 
-  /** Finishes a task, and returns its result as it was stored. */
+  /**
+   * Finishes a codeQ task with the result that its worker reported, and then reads that result back from storage and
+   * returns it.
+   */
   async submit(call: Call, id: string, ending: TaskResult): Promise<Result> {
     const ended = await findJob(this.deps, call, await this.finish(call, id, ending));
     if (ended === undefined) throw notFound();
     return resultOf(ended);
   }
 
-  /** Ends a task without reading its stored result, and returns the ID of its job. */
+  /**
+   * Finishes a codeQ task, and returns the ID of the Corvo job that stores the task. Unlike `submit`, it does not read
+   * the stored result back.
+   */
   async finish(call: Call, id: string, ending: TaskResult): Promise<string> {
     const job = await this.held(call, id, "not-in-progress");
     checkEnding(ending);
@@ -142,7 +148,8 @@ export class TaskHolder {
   async completeTogether(call: Call, completions: readonly Completion[]): Promise<boolean[]> {
     const { deps } = this;
     const { rights } = codeqCaller(call);
-    // With an empty worker ID, the engine would accept the result no matter who holds the task.
+    // Skip the batch if the caller has no worker ID, because the engine would then accept the results without checking
+    // who holds each task's lease.
     if (rights.id === "" || completions.length === 0) return [];
     const items = completions.map(({ taskId, result }) => ({
       jobId: jobIdOf(taskId),
@@ -227,9 +234,9 @@ function holds(call: Call, job: Pick<JobBrief, "workerId" | "queue">): boolean {
 }
 
 /**
- * Reports whether a worker's token allows it to work on all of these queues. An undefined entry stands for a task that
- * has finished or does not exist. Checking only a job's worker ID would not be safe, because a client can choose any
- * worker ID for its stream.
+ * Reports whether a worker's token gives it access to all of these queues. An undefined queue stands for a task that
+ * has finished or does not exist. This check is needed in addition to comparing worker IDs, because a client can choose
+ * any worker ID for its stream.
  */
 function worksOn({ eventTypes }: WorkerRights, queues: readonly (string | undefined)[]): boolean {
   if (eventTypes.includes("*")) return true;

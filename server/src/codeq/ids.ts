@@ -1,5 +1,5 @@
-// Converts between job IDs and task IDs. codeQ clients expect UUIDs, so a task ID is a version 4 UUID that contains the
-// 26 digits of its job's ID. No lookup table is needed.
+// Converts between Corvo's job IDs and the task IDs that codeQ clients see. Those clients expect UUIDs, so a task ID is
+// a version 4 UUID that contains the 26 hexadecimal digits of the job ID. No lookup table is needed.
 
 const taskIdPattern = /^([0-9a-f]{8})-([0-9a-f]{4})-4([0-9a-f]{3})-8([0-9a-f]{3})-([0-9a-f]{8})0000$/i;
 

@@ -10,7 +10,7 @@ const eventsBytesMax = 192 * 1024 * 1024;
  */
 const claimsBytesMax = 384 * 1024 * 1024;
 
-/** The estimated memory of the promises and call objects for one stream event. */
+/** The estimated bytes of memory for the promises and call objects that are needed to process one stream message. */
 const eventBytes = 4096;
 /**
  * The estimated bytes of memory for one batch item and its result, or for one entry in a queue's list of waiting

@@ -26,7 +26,7 @@ const secondsBuckets = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120, 300, 600, 18
 class Tally {
   created = 0;
   claimed = 0;
-  /** The seconds from a task's creation until it finished, by its final status. */
+  /** How many seconds tasks took from creation to finish, tracked separately for completed and failed tasks. */
   readonly ended = { COMPLETED: new Distribution(secondsBuckets), FAILED: new Distribution(secondsBuckets) };
 }
 

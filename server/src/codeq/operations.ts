@@ -73,8 +73,8 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       const beforeMs = before === undefined ? deps.nowMs() : Date.parse(before);
       const most = Math.min(limit <= 0 ? cleanupDefault : limit, cleanupMax);
       const states = includeActive ? allStates : endedStates;
-      // In codeQ, `before` refers to the time at which a task's retention period ends. Subtracting the retention period
-      // turns it into a cutoff for the task's last change.
+      // codeQ's cleanup deletes the tasks whose retention period ends by the time `before`. Corvo selects jobs by their
+      // last change, so we subtract the retention period.
       const changedBeforeMs = beforeMs - deletionSettings(deps).retention;
       const deleted = await jobs.deleteBefore(context, { states, beforeMs: changedBeforeMs, most });
       return { deleted, before: wholeSeconds(beforeMs), limit };
@@ -85,8 +85,8 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
       const found = await jobs.deadLetters(context, command, limit);
       const tasks = [];
       let chars = 0;
-      // The jobs are loaded one at a time until the response is full, because their checkpoints and errors can be large
-      // and the search's size limit does not count those fields.
+      // A job's checkpoint and error can be large, and the search above does not limit their size. We therefore load
+      // the jobs one at a time, and stop when the response is full.
       for (const { id } of found) {
         const job = await findWholeJob(deps, call, id);
         if (job === undefined) continue;

@@ -17,9 +17,9 @@ interface Reported {
 const outcomesCharsMax = 4 * 1024 * 1024;
 
 /**
- * Throws if the task results in a request are so long that encoding them would block the event loop. It counts the text
- * that is stored as JSON strings: error messages, artifact names and URLs, and the results of failed tasks. A control
- * character takes six characters when it is escaped in JSON.
+ * Throws if the task results in a request are so long that encoding them would block the event loop. Only text that
+ * must be escaped for JSON counts: error messages, artifact names and URLs, and the results of failed tasks. A control
+ * character counts as six characters, which is its escaped length.
  */
 export function checkOutcomes(all: readonly Reported[]): void {
   let left = outcomesCharsMax;

@@ -23,13 +23,13 @@ const longer: Readonly<Record<string, number>> = {
   trace_state: any,
   reason: any,
   content_type: any,
-  // These fields have their own limits in bytes.
+  // These fields are not limited here, because their size in bytes is checked elsewhere.
   payload_json: any,
   result_json: any,
   options_json: any,
   policy_json: any,
   content_base64: any,
-  // These fields are limited by `checkOutcomes`.
+  // These fields of a task's result have no length limit here, because `checkOutcomes` limits their size.
   error: any,
   name: any,
   url: any,
@@ -49,8 +49,8 @@ interface Rule {
   /** The rules for the fields of the nested message, if the field holds one. */
   inner: readonly Rule[] | undefined;
   /**
-   * The string that replaces a value that is too long. It is one character longer than the field's limit, so the
-   * handler still rejects it.
+   * The placeholder that replaces an overlong value in this field. It is one character longer than the field's limit,
+   * so the request handler still rejects it.
    */
   tooLong: string;
 }

@@ -9,13 +9,16 @@ import { isoTime, wholeSeconds } from "../util/times.js";
 import { taskIdOf } from "./ids.js";
 
 /**
- * The name of the job tag that stores a task's type ("command" in codeQ) as the producer spelled it. The tag is set if
- * that spelling differs from the lower-case queue name. It is also set on every task with a webhook, because it makes
- * the webhook use codeQ's format.
+ * The name of the job tag that stores a codeQ task's type, which codeQ calls its "command". The queue name is the type
+ * in lower case, so the tag is needed if the producer spelled the type differently. The tag is also set on every task
+ * with a webhook, because it makes the webhook use codeQ's format.
  */
 export const commandTag = "codeq.command";
 export const traceStateTag = "codeq.trace_state";
-/** This tag holds `maxAttempts` if the task was created with the setting `attemptCounting: codeq`. */
+/**
+ * With the setting `attemptCounting: codeq`, the job's retry limit differs from the `maxAttempts` that the codeQ client
+ * asked for. This job tag keeps the original value.
+ */
 export const maxAttemptsTag = "codeq.max_attempts";
 
 const decoder = new TextDecoder();

@@ -18,7 +18,7 @@ type Topics = Pick<ServiceImpl<typeof OperationService>, "getTopic" | "putTopic"
 const namePattern = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const bodyBytesMax = 1024 * 1024;
 
-/** Returns the methods that read, write and delete topics. */
+/** Returns the methods that read, write and delete codeQ's topics, which are named sets of queue settings. */
 export const topicMethods = (deps: CodeqDeps): Topics => {
   const find = (call: Call, name: string): DocumentRecord | undefined =>
     readsOf(deps, call).document(documentName(name));

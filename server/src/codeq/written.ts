@@ -1,4 +1,4 @@
-// Encodes the commands that the codeQ API builds for every task.
+// Encodes the Raft commands that the codeQ-compatible API submits for every task.
 
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
 

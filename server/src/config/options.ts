@@ -69,9 +69,9 @@ export interface ServerOptions {
   idleFetchSleepMs: number;
   connectionsMax: number;
   /**
-   * The maximum number of open sockets for one purpose. Each shard applies this limit separately to webhooks, to
-   * notifications, and to incoming connections from nodes that have not authenticated yet. The limit also applies to
-   * connections to `--health-bind`. No flag sets it, but it is reduced if the process has a low open file limit.
+   * The maximum number of open sockets for each of these uses: webhooks, notifications, connections from nodes that
+   * have not authenticated yet, and connections to `--health-bind`. Except for the last, each shard counts separately.
+   * No flag sets the limit, but it is reduced if the process has a low open file limit.
    */
   socketsPerUseMax: number;
   /** The files for TLS. Without them, connections are not encrypted. */
@@ -132,8 +132,9 @@ export interface ServerOptions {
    */
   levels?: Levels;
   /**
-   * If more than this many milliseconds pass between two log entries, the server assumes that it was stalled, and
-   * pauses leases for the gap. Tests that move the clock in long steps set this to infinity.
+   * The threshold for detecting that the server has stalled, in milliseconds. While jobs are running, the leader writes
+   * a log entry at least once a second, so a gap longer than this counts as a stall. Job leases are then extended to
+   * make up for the stall. Tests that move the clock in long steps set this to infinity.
    */
   pauseMsMin?: number;
 }
@@ -158,8 +159,8 @@ export class OptionError extends Error {
 export type GivenFlags = Readonly<Record<string, string | boolean | undefined>>;
 
 /**
- * Reads flags, then the environment, then the file (`--config`, `CORVO_CONFIG`), then defaults. Throws one OptionError
- * with all invalid values.
+ * Builds the server's options. Flags take precedence over environment variables, followed by the configuration file
+ * (`--config` or `CORVO_CONFIG`) and then the defaults. Throws a single `OptionError` that lists all invalid values.
  */
 export function resolveServerOptions(
   given: GivenFlags,
@@ -306,8 +307,8 @@ function readValues(
 const shardMemoryMiBMin = 12;
 
 /**
- * Returns an error if `--max-memory` is too low for the number of shards. With such a limit, the memory that a shard
- * allocates for its first job could leave the server permanently full.
+ * Returns an error if `--max-memory` is too low for the number of shards. Each shard allocates memory for its first job
+ * and never frees it. With too low a limit, that alone could make the server reject new jobs forever.
  */
 function wrongMemory(values: Record<string, string>): [flag: string, why: string][] {
   const bytes = Number(values["max-memory"]);

@@ -4,7 +4,10 @@
 import { createHash } from "node:crypto";
 import { serverFlags } from "./flags.js";
 
-/** Values by flag name. Durations are in milliseconds, sizes are in bytes, and a flag without a value has an empty text. */
+/**
+ * Maps each flag's name to its value as a string. Durations are in milliseconds and sizes are in bytes. A flag without
+ * a value maps to an empty string.
+ */
 export type SharedFlags = Readonly<Record<string, string>>;
 
 const names = `
@@ -18,12 +21,12 @@ const names = `
   .split(/\s+/);
 
 /**
- * A shared flag's value is shortened if it has more than this many bytes, because all shared flags must fit into the
- * first message that a node sends when it connects to another node.
+ * Nodes send each other the values of some flags in order to compare them. A value is shortened if it has more than
+ * this many bytes, because all values must fit into the first message on a connection.
  */
 const valueBytesMax = 80;
 
-/** Picks the shared flags from the values of all flags. */
+/** Picks out the flags that should have the same value on all nodes. */
 export function sharedFlagsOf(values: Readonly<Record<string, string>>): SharedFlags {
   return Object.fromEntries(names.map((name) => [name, shortened(values[name])]));
 }

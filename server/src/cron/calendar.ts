@@ -10,7 +10,7 @@ import { isTimezone, splitTimezone, toCronerSyntax } from "./syntax.js";
 /** The maximum number of cached expressions. The least recently used one is evicted first. */
 const cacheSizeMax = 4096;
 
-/** A parsed expression in the cache. */
+/** A cached, parsed cron expression. */
 interface CacheEntry {
   runs: Runs;
   /**

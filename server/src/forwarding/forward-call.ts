@@ -143,10 +143,10 @@ async function askLeaders(
     const response = await askLeader(cluster.http, leader.peerAddress, left, body, gone);
     if (gone.aborted) return;
     if (typeof response === "object") {
-      // An earlier attempt ended with an unknown outcome, and now the leader has rejected the retry. The leader may
-      // have done so before looking up the request ID, so the error does not show whether the earlier attempt was
-      // executed. Passing the error on would tell the client that nothing has happened, and the client could then
-      // create duplicate jobs by sending them again with a new request ID.
+      // The leader has rejected this retry, but an earlier attempt may have been executed, so we report the outcome as
+      // unknown. The rejection proves nothing, because it can happen before the leader checks for a duplicate request
+      // ID. If we passed it on, the client would assume that nothing had happened, and could enqueue the same jobs
+      // again under a new request ID.
       if (losses > 0 && (isNotAdmitted(response) || isRejectedFrame(req, response))) {
         count("unknown");
         throw outcomeUnknown();
@@ -183,8 +183,8 @@ function isRejectedFrame({ url }: NodeRequest, response: LeaderResponse): boolea
 
 /**
  * Reads the request body into memory. `hold` reserves memory for the bytes read so far, and returns false if none is
- * available. Small bodies use the memory budget for anonymous callers. The caller is authenticated here only if the
- * body is large or that budget is used up.
+ * available. Small bodies are read without authentication, and share a memory budget for anonymous callers. If the body
+ * is large or that budget is used up, the caller is authenticated first.
  */
 export async function readBody(
   { req, admit }: ForwardedCall,

@@ -58,9 +58,9 @@ export function requestHeaders(request: NodeRequest, response: NodeResponse): Ou
 }
 
 /**
- * Converts a `Host` header into a valid HTTP/2 `:authority`. HTTP/1.1 tolerates an invalid or missing host, but HTTP/2
- * resets such a request, which would look as if the leader had failed. A missing host becomes `localhost`, because the
- * leader's check for local clients treats the two alike.
+ * Converts a `Host` header into a valid HTTP/2 `:authority`. HTTP/1.1 tolerates an invalid or missing host, but
+ * forwarding it over HTTP/2 would reset the stream, which would look as if the leader had failed. A missing host
+ * becomes `localhost`, which does not change whether the leader treats the client as local.
  */
 function authorityOf(host = "localhost"): string {
   return host.replace(/[^\w.:[\]~%!$&'()*+,;=@-]|^$/g, "!");

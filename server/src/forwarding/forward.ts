@@ -1,6 +1,6 @@
-// Decides, for one shard, whether this node serves a request or forwards it to the leader. The leader performs the real
-// checks of API keys, limits and names, against its own state. The forwarding node checks the credential only to
-// attribute the request's memory to a client, and before it accepts a large body.
+// Decides, for one shard, whether this node serves a request or forwards it to the leader. The leader authenticates and
+// validates a forwarded request against its own state. The forwarding node looks at the credential for only two
+// purposes: to count the request's memory against the right client, and to decide whether to accept a large body.
 import type { DescMethod } from "@bufbuild/protobuf";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { findVerb, sleep, sleepOrAbort } from "@corvo/protocol";
@@ -108,8 +108,9 @@ export class Forwarding implements Placement {
   }
 
   /**
-   * Decides where a write is served. This node serves it only while it holds the leader's lease. Otherwise a handler
-   * could respond from a stale state, for example by claiming that a new API key is unknown.
+   * Decides whether this node serves a write itself. It does so only while it is certain to be the leader, because a
+   * majority has recently confirmed that. Otherwise a handler could respond from stale state, for example by claiming
+   * that a new API key is unknown.
    */
   async #decideWrite(request: IncomingRequest): Promise<boolean | RpcError> {
     const { cluster } = this;
@@ -221,10 +222,10 @@ export class Forwarding implements Placement {
   }
 
   /**
-   * Authenticates the caller of a large request, and throws if that caller may not send large requests. Returns
-   * undefined if authentication fails while this node's state is too old to be sure that the key is invalid. `known` is
-   * the result of an earlier authentication of this request, which is reused so that the request does not count towards
-   * the rate limit twice.
+   * Checks that the caller may send a large request, and throws if the caller is anonymous or its credential is
+   * invalid. If this node's data is too outdated to be sure that the credential is invalid, it returns undefined
+   * instead. If the request has already been authenticated, pass that result as `known`, so that the request is not
+   * counted twice for rate limits.
    */
   async #admit(
     req: NodeRequest,

@@ -2,10 +2,10 @@
 // headers, and delegates to the `Forwarding` object of the shard that stores that namespace. The node that serves the
 // request authenticates it again, so nothing here grants access.
 //
-// Shard 0 stores the keys, roles and namespaces, and this node's replica of it may lack the newest ones. If this node
-// does not recognize a caller, it therefore catches up with shard 0 and tries again. If the caller is still unknown,
-// the request goes to the leader of shard 0, which responds with the error. The exception is a request that another
-// node has forwarded: this node rejects it directly, because sending it back would only make the other node retry.
+// A caller may be unknown only because its API key is new. This node then updates its replica of shard 0, which stores
+// the keys, and checks again. If the caller is still unknown, the request goes to the leader of shard 0, which responds
+// with the error. A request that was forwarded by another node is rejected here instead, because sending it back would
+// only make that node retry.
 
 import type { DescMethod } from "@bufbuild/protobuf";
 import {
@@ -36,8 +36,8 @@ type RequestHead = Parameters<Placement["isHere"]>[0];
 /** Finds the shard of each request, and delegates the routing to that shard's `Forwarding`. */
 export class ShardPlacement implements Placement {
   /**
-   * Remembers how to find each request's shard between `decide` and `forward`. The key is the request's headers object.
-   * The value is a function, because this node may only later learn which shard stores the caller's namespace.
+   * Carries each request's shard from `decide` to `forward`, keyed by the request's headers object. The value is a
+   * function that returns the shard's number, because this node may not know the shard yet when `decide` runs.
    */
   private readonly decided = new WeakMap<object, () => number>();
 
@@ -113,9 +113,9 @@ export class ShardPlacement implements Placement {
   }
 
   /**
-   * Identifies the caller. If the method needs a shard and the caller's namespace has none, this also waits until a
-   * shard is assigned. Returns `rejected` if the credential is invalid. Returns undefined if the credential is unknown
-   * but may be new, because this node could not catch up with shard 0, which stores the keys.
+   * Identifies the caller, and waits until its namespace has been assigned to a shard if the method needs that. Returns
+   * `rejected` if the credential is invalid. Returns undefined if this node does not know the credential and could not
+   * fetch the latest API keys from shard 0.
    */
   private async findCaller(
     request: IncomingRequest,
@@ -130,8 +130,8 @@ export class ShardPlacement implements Placement {
     let who = await peek();
     if (who === undefined) {
       const isCurrent = await namespaces.catchUp(() => !request.isGone());
-      // Check the credential again only if catching up has changed the API keys or the namespace's shard. Every failed
-      // check counts towards the limit on invalid credentials, after which the client is blocked.
+      // Check the credential a second time only if catching up has changed the API keys or the namespace's shard. A
+      // needless check would count as another failed attempt, and clients are blocked after too many of those.
       if (placementKey() !== before) who = await peek();
       if (who === undefined && isCurrent) return "rejected";
     }

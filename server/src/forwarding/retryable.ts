@@ -63,7 +63,7 @@ export function retryable(
 function mayAccumulate(message: Uint8Array, isJson: boolean): boolean {
   if (isJson) {
     const text = Buffer.from(message.buffer, message.byteOffset, message.length);
-    // A Unicode escape could spell one of these field names, so it counts as a match too.
+    // JSON can spell these field names with `\u` escapes, so any such escape counts as a match too.
     return /"usage"|"stream_?delta"|\\u/i.test(text.toString("latin1"));
   }
   try {
@@ -78,8 +78,10 @@ function mayAccumulate(message: Uint8Array, isJson: boolean): boolean {
 const newId = (): string => `${nodeRequestIdPrefix}${randomUUID()}`;
 
 /**
- * The result of adding a request ID to a message. It is the new message, or `given` if the message already has an ID,
- * or `unknown` if the ID cannot be determined, in which case the request is not retried.
+ * The result of adding a request ID to a message. It is one of the following:
+ * - The encoded message with the new ID.
+ * - `given`, if the message already has an ID.
+ * - `unknown`, if we cannot tell whether it has an ID. Such a request is not retried.
  */
 type Identified = Uint8Array | "given" | "unknown";
 
@@ -120,8 +122,8 @@ function withEnvelope(message: Uint8Array, envelopeBytes: number): Uint8Array {
 }
 
 /**
- * Reports whether a JSON body contains a request ID that is empty or cannot be read. An ID in the body takes precedence
- * over the `Idempotency-Key` header, so such a request cannot be retried safely.
+ * Reports whether a JSON body has a request ID that is empty or unreadable. Such a request is not safe to retry. Adding
+ * an `Idempotency-Key` header would not help, because the ID in the body overrides that header.
  */
 const hasEmptyId = (json: Uint8Array): boolean => idOf(Buffer.from(json.buffer, json.byteOffset, json.length)) === "";
 

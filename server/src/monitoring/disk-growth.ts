@@ -20,8 +20,8 @@ const trends = [
 /** No forecast is made until there are this many measurements, which takes five minutes. */
 const measurementsMin = 30;
 /**
- * Growth caused by other programs counts only after this many measurements (one hour), because their files are often
- * temporary.
+ * The disk forecast ignores other programs' files until it has this many measurements (one hour), because such files
+ * are often temporary.
  */
 const measurementsMinForOthers = 360;
 /**
@@ -55,8 +55,9 @@ export interface Forecast {
 }
 
 /**
- * The running sums behind one moving average, with one sum for each entry of `trends`. Older values in a sum decay
- * exponentially. To get a growth rate, divide a sum of bytes by the corresponding sum of elapsed time.
+ * One running total, such as bytes added or time elapsed, kept once for each averaging period in `trends`. Older
+ * contributions to a total decay exponentially. To get a growth rate, divide a total of bytes by the total of elapsed
+ * time for the same period.
  */
 type Sums = number[];
 
@@ -104,8 +105,8 @@ export class DiskGrowth {
   }
 
   /**
-   * Computes a forecast for each entry of `trends`, and returns the one in which the disk fills first. Returns
-   * undefined if there are too few measurements.
+   * Forecasts when the disk will be full, from both the long-term and the short-term growth rate, and returns the more
+   * pessimistic forecast. Returns undefined if there are too few measurements.
    */
   forecast(): Forecast | undefined {
     const { last } = this;

@@ -195,8 +195,9 @@ export function validated(
 ): { command: Command; valid: ValidRequest } {
   const valid = validate(deps, call, rule, request, checkedJson);
   if (isRefusal(valid)) {
-    // This may be a retry of a request that succeeded before the server's limits were changed. In that case the client
-    // gets a different error, because a validation error would wrongly imply that no job was added.
+    // If the server's limits have changed, a retry can fail validation even though the original request succeeded. A
+    // validation error would then wrongly imply that no job was added, so we report that the request ID was already
+    // used instead.
     const dependsOnFlags = valid.reason === "PAYLOAD_TOO_LARGE" || valid.field?.endsWith("callback_url");
     const wasExecuted = dependsOnFlags && deps.replica.engine.remembers(rule.verb, callerOf(call).namespace, request);
     throw toRpcError(wasExecuted ? requestIdReused() : valid);
@@ -227,9 +228,9 @@ const limitVerbs = new Set<Verb | undefined>(LimitService.methods.map((method) =
 const configureQueues = accessOf(QueueService.method.setConcurrency, restExtensions);
 
 /**
- * Returns the `cannotConfigureQueues` flag if this is a `LimitService` command and the caller lacks permission to
- * configure queues. Otherwise, returns 0. We pass a flag to the engine instead of rejecting the call here, because the
- * permission is only needed for limits that apply to queue patterns. A limit can gain such patterns while this command
+ * Tells the engine if the caller of a `LimitService` command lacks the permission to configure queues, by returning the
+ * `cannotConfigureQueues` flag. Otherwise, returns 0. The permission is needed only to change a limit that applies to
+ * queue name patterns. The engine has to check that, because such patterns can be added to the limit while this command
  * is in flight.
  */
 function permissionFlags(call: Call, verb: Verb): number {

@@ -47,9 +47,9 @@ export function findWholeJob(deps: RpcDeps, call: Call, text: string): Promise<J
 }
 
 /**
- * Runs a query, and preloads the large values that its result refers to, such as payloads, from disk in the thread
- * pool. Reading them afterwards then does not block the main thread. If the state changed during the preload, the query
- * runs again, because some of the values may have been erased.
+ * Runs a query, and preloads from disk the payloads and other large fields that its result refers to, so that reading
+ * them later does not block the main thread. If the state changes during the preload, the query runs again, because
+ * some of that data may have been deleted.
  */
 export async function withWarmValues<T>(
   { archive, replica }: { archive: Pick<ArchiveStore, "warm">; replica: Pick<RpcDeps["replica"], "engine"> },

@@ -22,10 +22,11 @@ export async function whileWanted<T extends object>(call: Call, steps: Iterator<
 }
 
 /**
- * Checks the syntax of a request's JSON fields in advance, so that the main validation can skip them. A large request
- * is checked in small steps to avoid blocking the event loop, and the caller must then use the `request` from the
- * result. A REST request was already checked when it was parsed. For a small RPC request, this returns undefined and
- * leaves the check to the main validation. Rejects if the client disconnects.
+ * Checks the JSON syntax in a large request's fields in small steps, so that validation does not block the event loop.
+ * The caller must then use the `request` from the result. The promise rejects if the client disconnects.
+ *
+ * A REST request is reported as valid, because it was checked when it was parsed. For a small RPC request, this returns
+ * undefined, and the normal validation checks the JSON.
  */
 export function checkedJson(call: Call, request: Uint8Array): CheckedJson | undefined | Promise<CheckedJson> {
   const { input } = call.method;

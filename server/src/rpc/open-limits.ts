@@ -45,17 +45,17 @@ export interface OpenLimits {
 }
 
 /**
- * Returns the key under which a caller counts towards per-tenant limits. `names` is the result of `limitNames`, and its
- * first element identifies the caller's namespace, or the network of an unauthenticated caller. Unauthenticated callers
- * behind a trusted proxy have no names, and all share one key.
+ * Returns the key under which a caller counts towards per-tenant limits. That is the first of the caller's
+ * `limitNames`: its namespace, or its network address if it is unauthenticated. The list is empty for unauthenticated
+ * callers behind a trusted proxy, so they all share one key.
  */
 export function tenantOf(names: readonly string[]): string {
   return names[0] ?? "behind a proxy";
 }
 
 export function openLimits({ streamsOpenMax }: ServerOptions, namesOf: ClientNames): OpenLimits {
-  // `--stream-max-open` is the limit for one namespace. An `OpenLimit` lets one namespace use only half of its total,
-  // so the total is set to twice the flag's value.
+  // One namespace must be able to open `--stream-max-open` streams. An `OpenLimit` gives a single namespace at most
+  // half of its capacity, so we pass twice the flag's value.
   const tenants: ClientNames = (principal, peer) => [tenantOf(namesOf(principal, peer))];
   return {
     lifecycleStreams:

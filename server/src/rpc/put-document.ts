@@ -29,8 +29,8 @@ export interface DocumentToPut {
 }
 
 /**
- * Stores a document, by default in the caller's namespace. Resolves when the write has been committed to the Raft log
- * and applied.
+ * Stores a document (a small named text value in the replicated state), by default in the caller's namespace. Resolves
+ * when the write has been committed to the Raft log and applied.
  */
 export async function putDocument(deps: RpcDeps, call: Call, document: DocumentToPut): Promise<void> {
   const { name, text, expiresMs = 0, replaces } = document;
@@ -43,8 +43,8 @@ export async function putDocument(deps: RpcDeps, call: Call, document: DocumentT
   });
   const body = toBinary(PutDocumentCommandSchema, put);
   const command = { ...callerOf(call), verb: Verb.PUT_DOCUMENT, requestHash: undefined, body };
-  // The flags are cleared because the `allNamespaces` flag would make the command act in `default` instead of in
-  // `document.namespace`.
+  // An explicit namespace overrides the caller's. The caller's flags must be cleared too, because with the
+  // `allNamespaces` flag the document would be stored in the `default` namespace.
   if (document.namespace !== undefined) Object.assign(command, { flags: 0, namespace: document.namespace });
   if (document.validateOnly) return void (await dryRun(deps, call, command));
   const response = await submitChecked(deps, call, command);

@@ -62,8 +62,9 @@ export class ReadTurns {
   }
 
   /**
-   * Works like `next`, but rejects if the caller disconnects while waiting. Use it only once per call, because each use
-   * adds an abort handler that stays registered until the call ends.
+   * Waits until the scheduler allows the caller's read to run. Unlike `next`, it rejects if the caller disconnects
+   * while waiting. Use it only once per call, because each use adds an abort handler that stays registered until the
+   * call ends.
    */
   first(call: Waiter): Promise<void> {
     if (!this.#running) return this.next(call);

@@ -154,8 +154,9 @@ function clientStream(clock: Clock, { method, impl }: Implementation<"client_str
       // This prevents an unhandled rejection. The error is reported when the next message arrives or the stream ends.
       response.catch(() => {});
       return {
-        // A write fails if the handler has stopped reading, in which case `response` rejects with the actual reason.
-        // The bytes are copied, because the handler may read them after the transport has reused its buffer.
+        // If the handler has stopped reading requests, `requests.write` fails, and we report the handler's own error
+        // from `response` instead. The bytes are copied, because the handler may read them after the transport has
+        // reused its buffer.
         message: async (request) =>
           void (await requests.write(decode(method.input, request.slice())).catch(() => response)),
         async end() {

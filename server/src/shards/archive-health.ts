@@ -16,14 +16,14 @@ export const archiveRunbook = "docs/operations/troubleshooting.md#records-in-the
 
 /** The maximum number of job IDs in one log line. */
 const loggedJobsMax = 200;
-/** The maximum number of job IDs in the cluster status. */
+/** The cluster status lists the IDs of at most this many damaged jobs. */
 const statusJobsMax = 20;
 const searchMsMax = 5000;
 const requester = { client: "archive repair", isGone: () => false };
 
 /**
- * Runs the repair of one shard's archive. It fetches intact records from other nodes, looks up the affected jobs in the
- * search index, and logs the damage with the IDs of those jobs.
+ * Repairs one shard's archive, the files that store finished jobs. It fetches intact records from other nodes, looks up
+ * the affected jobs in the search index, and logs the damage with the IDs of those jobs.
  */
 export class ArchiveHealth {
   /** The IDs of damaged jobs, by sequence number. For a finished job, only the search index still knows the full ID. */
@@ -68,7 +68,8 @@ export class ArchiveHealth {
   }
 
   /**
-   * Retries the failed lookups of damaged jobs' IDs in the background, so that a later cluster status can list them.
+   * Looks up, in the background, the IDs of damaged jobs whose earlier lookup failed. The cluster status can then list
+   * those jobs by ID.
    */
   retryLookups(): void {
     const seqs = [...this.unnamed];
@@ -85,8 +86,8 @@ export class ArchiveHealth {
   }
 
   /**
-   * Returns a callback for one backup or export to call whenever it skips a damaged range. The callback logs one
-   * warning for each affected archive segment.
+   * Returns a callback that a backup or export calls whenever it skips damaged records of finished jobs. The callback
+   * logs one warning for each affected file.
    */
   omissionLogger(): (range: DamagedRange) => void {
     let lastSegment = 0;
@@ -138,7 +139,9 @@ export class ArchiveHealth {
   }
 }
 
-/** Summarizes the damage and the repairs in the archives of all shards. */
+/**
+ * Summarizes, for all shards, the damage that was found in the files of finished jobs and the repairs that were made.
+ */
 export function archiveStatus(shards: readonly { archiveHealth: ArchiveHealth }[]): ArchiveStatus {
   const status = create(ArchiveStatusSchema);
   const checkedMs = Math.min(...shards.map(({ archiveHealth }) => archiveHealth.opened.scrub.checkedMs));

@@ -1,8 +1,8 @@
-// Finds out what uses the space in this node's data directory, for the cluster status and the metrics. It counts the blocks
-// that files really take, because compacted archive segments are sparse.
+// Finds out what uses the space in this node's data directory, for the cluster status and the metrics. It counts
+// allocated disk blocks instead of file lengths, because some files are sparse.
 //
-// The archive knows its own size. The other files are measured in the background, so that a status request never waits
-// for a disk that hangs.
+// The archive of finished jobs keeps track of its own size. All other files are measured in the background, so that a
+// status request never waits for an unresponsive disk.
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { repeat } from "@corvo/protocol";
@@ -60,8 +60,8 @@ function archiveUsage({ archive, replica }: Shard): Pick<DiskUsage, "unfinished"
   const { unfinishedBytes, finishedBytes } = replica.engine.archiveUsage;
   const liveBytes = unfinishedBytes + finishedBytes;
   const reclaimable = Math.max(0, sumOver(archive.segments(), (number) => archive.storedBytes(number)) - liveBytes);
-  // The archive's files also contain indexes and partly used blocks. `scale` spreads this overhead over unfinished and
-  // finished jobs in proportion to their sizes.
+  // Besides job data, the job storage files contain indexes and partly used blocks. `scale` spreads this overhead over
+  // unfinished and finished jobs in proportion to their sizes.
   const scale = liveBytes === 0 ? 0 : Math.max(1, (archive.bytes - reclaimable) / liveBytes);
   return { unfinished: Math.round(scale * unfinishedBytes), finished: Math.round(scale * finishedBytes), reclaimable };
 }

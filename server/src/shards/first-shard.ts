@@ -7,17 +7,24 @@ import { LeaderLease } from "../cluster/leader-lease.js";
 import type { Membership } from "../cluster/membership.js";
 import { ReadRounds } from "../cluster/read-rounds.js";
 
-/** Within this time, a change in shard 0 takes effect on every node that is still serving requests. */
+/**
+ * The maximum time until a change in shard 0, such as revoking an API key, takes effect on every node that is still
+ * serving requests.
+ */
 export const lagMsMax = 5000;
 /**
- * Each time this node catches up with the leader of shard 0, its replica counts as current for `leaseMs`. That is one
- * second less than `lagMsMax`, because it can take another second to stop a running request whose API key was revoked.
+ * A revoked API key must stop working on every node within `lagMsMax`. Stopping its running requests can take one
+ * second. This node therefore trusts its replica of shard 0, which stores the keys, for one second less than that
+ * (`leaseMs`) after each time it catches up.
  */
 const leaseTimes = { leaseMs: lagMsMax - 1000, renewMs: 500 };
 const catchUpMsMax = 500;
 const pollMs = 25;
 
-/** Tracks how current this node's replica of shard 0 is, by regularly catching up with that shard's leader. */
+/**
+ * Tracks whether this node's replica of shard 0, the shard that stores the API keys, is up to date. It does so by
+ * regularly catching up with that shard's leader.
+ */
 export class FirstShardCopy {
   private readonly lease: LeaderLease;
   private readonly rounds: ReadRounds;
@@ -29,14 +36,17 @@ export class FirstShardCopy {
   }
 
   /**
-   * Call this after each log entry that shard 0 applies. It starts the regular catch-up with that shard's leader if
-   * this node has peers, and stops it otherwise.
+   * Call this after each log entry that shard 0 applies, because the entry may have added or removed nodes. While there
+   * are other nodes, this node regularly checks that it has caught up with the leader of shard 0.
    */
   applied(): void {
     this.lease.follow(this.membership.hasPeers);
   }
 
-  /** The monotonic time until which the replica is current enough to authenticate callers. */
+  /**
+   * The monotonic time until which this node's copy of the API keys (in shard 0) is fresh enough to authenticate
+   * callers.
+   */
   get currentUntilMs(): number {
     return this.membership.hasPeers ? this.lease.untilMs : Number.POSITIVE_INFINITY;
   }
@@ -84,15 +94,15 @@ export class DependentCluster implements Cluster {
     return this.own.takesWrites && this.first.isCurrent;
   }
   get leadsUntilMs(): number {
-    // If a join was interrupted, shard 0 can have peers while this shard has none. No other node can then become this
-    // shard's leader, so only the lease on shard 0 limits the time.
+    // This node may act as the leader only while its leader lease is valid and its copy of shard 0 is known to be
+    // current. If this shard has no other nodes, which can happen after an interrupted join, it needs no leader lease.
     return Math.min(this.own.hasPeers ? this.own.leadsUntilMs : Number.POSITIVE_INFINITY, this.first.currentUntilMs);
   }
 
   /**
-   * Whether this shard has a leader while this node's replica of shard 0, which holds the API keys, may be outdated.
-   * The node must not serve stale reads then. This shard still receives new data, so a key whose revocation the node
-   * has missed could read data that was written after the revocation.
+   * Whether this node may have missed changes to the API keys (stored in shard 0) while this shard still has a leader
+   * and receives new data. The node must not serve even stale reads then, because a revoked key could read data that
+   * was written after its revocation.
    */
   get hasOutdatedKeys(): boolean {
     return this.own.leader !== undefined && !this.first.isCurrent;

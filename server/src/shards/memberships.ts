@@ -42,9 +42,9 @@ export async function findClusters(
 }
 
 /**
- * Creates the cluster file for a shard that has neither data nor a cluster file, by copying another shard's file and
- * adjusting the ports. This is needed after this node has joined a cluster, because joining writes only the file of
- * shard 0. It is also needed if the shard has lost its data, which `findCluster` then detects.
+ * Creates a missing `cluster.json` for a shard that has no data, by copying another shard's file and adjusting the
+ * ports. The file is missing after this node has joined a cluster, because joining writes it only for shard 0. It is
+ * also missing if the shard has lost its data.
  */
 async function deriveClusterFile(options: ServerOptions, shard: number): Promise<void> {
   const dirOf = (one: number): string => optionsOfShard(options, one).dataDir;
@@ -84,8 +84,8 @@ export async function whenReady(memberships: readonly Membership[]): Promise<voi
 }
 
 /**
- * Resolves when this node must restart, because a shard has received a snapshot or has to rejoin the cluster. It first
- * waits for the snapshots that other shards are still receiving.
+ * Resolves when this node must restart, because a shard has received a snapshot or has to rejoin the cluster. If other
+ * shards are still receiving snapshots at that point, it waits for them to finish.
  */
 export async function whenMustReopen(memberships: readonly Membership[]): Promise<void> {
   if (memberships.length === 0) return new Promise(() => {});

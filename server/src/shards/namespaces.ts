@@ -12,12 +12,15 @@ import type { Shards } from "./open.js";
 /** Looks up the shards of namespaces in this node's replica of shard 0, and caches the results. */
 export class NamespaceShards {
   private readonly known = new Map<string, number>([[defaultNamespace, 0]]);
-  /** The assignments that are in progress, so that concurrent calls for a new namespace share one command. */
+  /**
+   * The pending commands that assign a new namespace to a shard, by namespace. Concurrent calls for the same namespace
+   * share one command.
+   */
   private readonly placing = new Map<string, Promise<RpcError | undefined>>();
 
   /**
-   * `firstCopy` tracks whether this node's replica of shard 0 is current. It is undefined if there is only one shard,
-   * or if this node cannot have peers.
+   * `firstCopy` tells whether this node has the latest state of shard 0, which records the shard of each namespace. It
+   * is undefined if there is only one shard, or if this node cannot be part of a cluster.
    */
   constructor(
     private readonly shards: Shards,

@@ -81,7 +81,7 @@ export function leaderSince({
   clock,
   shards: [{ raft }],
 }: Pick<NodeDeps, "membership" | "clock" | "shards">): Timestamp | undefined {
-  // A node without a peer port has been the leader since its process started, which is monotonic time 0.
+  // A standalone server has been the leader since its process started, which is time 0 on the monotonic clock.
   const sinceMs = membership?.elections.sinceMs ?? (raft.role === "leader" ? 0 : undefined);
   return sinceMs === undefined ? undefined : timestamp(Math.round(clock.nowMs() - clock.monotonicMs() + sinceMs));
 }

@@ -147,7 +147,7 @@ export interface ShardOptions {
   /** Logs a fatal error and exits the process. */
   onFatal: (cause: unknown, message?: string) => void;
   /**
-   * Called before a shard that has no cluster file is opened. The callback can build the shard's data directory from
+   * Called before opening a shard that has no `cluster.json`. The callback can build the shard's data directory from
    * snapshots that an operator has copied there.
    */
   prepareDirectory?: (options: ServerOptions, log: Log) => Promise<void>;

@@ -82,9 +82,8 @@ export async function startReplica(
     },
     onDamagedSnapshot: (cause) =>
       log.warn("a snapshot is damaged; recovering from an older snapshot and the log", { error: cause.message }),
-    // A routine snapshot is written only if enough free space remains afterwards, so that it does not fill the disk. If
-    // the disk is already full, a snapshot may use all remaining space, because the log entries that it covers can then
-    // be deleted.
+    // Normally, a snapshot is written only if enough free space remains afterwards. If the disk is already full,
+    // however, a snapshot may use all remaining space, because writing it lets the server delete old log entries.
     hasRoomForSnapshot: async (bytes, total) =>
       stores.space.pressure !== "none" ||
       (await freeBytesOf(join(options.dataDir, "snapshots"))) - bytes >= Math.min(total, options.archiveReserveBytes),

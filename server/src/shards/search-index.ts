@@ -63,8 +63,8 @@ async function hasEntry(log: LogStore, index: number, term: number): Promise<boo
     if (index >= log.firstIndex && index <= log.lastIndex)
       for await (const [entry] of log.read(index, index)) return entry.term === term;
   } catch {
-    // A read fails if the entry was just compacted away, and the check below then returns true. If the entry is damaged
-    // instead, the check returns false, and the search index is rebuilt.
+    // The read fails if the entry has just been removed by log compaction or is damaged. The check below returns true
+    // for a removed entry. For a damaged entry it returns false, which causes the search index to be rebuilt.
   }
   return index < log.firstIndex;
 }

@@ -11,9 +11,15 @@ import type { Shard } from "./shard.js";
 
 const retryMs = 100;
 
-/** Keeps the copies of the server-wide settings up to date in the shards that this node leads. */
+/**
+ * Copies the server-wide settings from shard 0 to the other shards that this node leads, and keeps those copies up to
+ * date.
+ */
 export class ServerSettings {
-  /** For each shard, the version of the settings that has been proposed but not yet applied. */
+  /**
+   * For each shard, the version of the server-wide settings that this node has submitted to the shard's Raft log, and
+   * that has not been applied yet.
+   */
   private readonly proposed = new Map<Shard, number>();
   private readonly waits = new ConditionWaits();
   private readonly others: Shards;
@@ -27,9 +33,9 @@ export class ServerSettings {
   }
 
   /**
-   * Proposes the current server-wide settings to each shard that this node leads and whose copy is outdated. Call this
-   * after any shard has applied a log entry. A new leader accepts commands only after it has applied an entry, so the
-   * settings reach its log before any client's command does.
+   * Copies the server-wide settings to each shard that this node leads and whose copy is outdated. Call this whenever
+   * any shard has applied a log entry. That includes a new leader's first entry, so the settings are updated before
+   * that leader accepts any client's command.
    */
   applied(): void {
     for (const shard of this.others) this.update(shard);
@@ -37,8 +43,9 @@ export class ServerSettings {
   }
 
   /**
-   * Resolves when all shards have the current settings, or after `lagMsMax` at the latest. A shard without a leader can
-   * take longer, but by then any node that becomes its leader already has the settings in its replica of shard 0.
+   * Resolves when all shards have the current server-wide settings, or after `lagMsMax` at the latest. It is safe to
+   * stop waiting then, for example for a shard without a leader. By that time, any node that could become the leader
+   * has received the settings through shard 0.
    */
   async whenCopied(): Promise<void> {
     const version = versionIn(this.shards[0]);

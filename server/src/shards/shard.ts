@@ -70,9 +70,8 @@ export class Shard {
    */
   isRefillPaused = false;
   /**
-   * Events, webhook deliveries and audit records can contain text that was copied from a job. This callback removes
-   * such text for jobs that have been deleted. It is set once all shards are open, and until then the leader postpones
-   * erasing deleted jobs from the disk.
+   * Removes text that was copied from deleted jobs into events, webhook deliveries and audit records. This callback is
+   * set once all shards are open. Until then, the leader postpones erasing deleted jobs from the disk.
    */
   eraseQuotes: (() => Promise<void>) | undefined;
   private readonly stopRefilling: () => void;
@@ -149,8 +148,9 @@ export class Shard {
   }
 
   /**
-   * Starts this shard's part of a backup. The backup captures the state at the time of this call, unless a snapshot is
-   * being written at that time. `onOmitted` is called for each damaged range of the archive that the backup skips.
+   * Starts backing up this shard. The backup captures the state at the time of this call, unless a snapshot is being
+   * written at that time. It skips damaged parts of the files that store finished jobs, and calls `onOmitted` for each
+   * such part.
    */
   beginBackup(made: Parameters<typeof writeBackup>[1], onOmitted?: () => void): Backup {
     const { snapshots, identity } = this.stores;

@@ -56,7 +56,8 @@ async function openFiles(
     logBackend: options.logBackend,
     levelPath: `${root}/log-level`,
     durable: options.durable,
-    // Only a single node may continue without the end of its log. A node with peers gets the lost entries from them.
+    // If the last entries of the Raft log were lost, only a standalone node may continue without them. A node in a
+    // cluster must get those entries back from the other nodes.
     acceptLostEnd: !options.durable && (clusterFile?.others ?? []).length === 0,
     segmentBytes: options.logSegmentBytes,
     archiveReserveBytes: options.archiveReserveBytes,

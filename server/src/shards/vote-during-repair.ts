@@ -16,8 +16,8 @@ import { compileCore, startReplica } from "./replica.js";
 import { openStoresOfShard } from "./stores.js";
 
 /**
- * If a corrupt shard is still waiting to rejoin after this time, the node's other shards are opened so that they can
- * vote. The leader usually accepts a rejoin sooner.
+ * A corrupt shard needs its leader's permission to rejoin the cluster. If that takes more than this many milliseconds,
+ * the node opens its healthy shards in the meantime, so that they can vote in elections.
  */
 const patienceMs = 3000;
 const handOverMs = 1000;
@@ -33,9 +33,8 @@ interface Waiting {
 }
 
 /**
- * Waits for `finding`, the lookup of one shard's cluster file, which includes rejoining the cluster if that shard is
- * corrupt. If the rejoin takes longer than `patienceMs`, the other shards are opened meanwhile so that they can vote in
- * elections.
+ * Waits for `finding`, which can take a long time if a shard is corrupt and has to rejoin the cluster. After
+ * `patienceMs`, this node opens its other shards for the rest of the wait, so that they can still vote in elections.
  */
 export async function voteDuringRepair<T>(finding: Promise<T>, waiting: Waiting): Promise<T> {
   const voters = new Closers();

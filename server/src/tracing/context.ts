@@ -9,7 +9,10 @@ export function isTraceparent(text: string | undefined): text is string {
   return text !== undefined && wellFormed.test(text);
 }
 
-/** Formats the context of one of this server's spans, which are always sampled. */
+/**
+ * Formats a span's context as a W3C `traceparent` header. The "sampled" flag is always set, because this server creates
+ * spans only for sampled traces.
+ */
 export function traceparent({ traceId, spanId }: SpanContext): string {
   return `00-${traceId}-${spanId}-01`;
 }

@@ -16,13 +16,14 @@ export interface Items {
 }
 
 /**
- * The bytes that precede a trace context: the tag of `traceparent`, which is field 128 in every message, and its length
- * of 55.
+ * The three bytes that precede a trace context in an encoded protobuf message: the tag of the `traceparent` field,
+ * whose number is always 128, and the field's length, which is always 55.
  */
 const head = Buffer.from([0x82, 0x08, traceparentBytes]);
 /**
- * The last two bytes of `head`, which are searched for to find trace contexts in an encoded message. The first of the
- * two is a control character that cannot occur in JSON payloads, so false matches are rare and the search is fast.
+ * We search an encoded message for these two bytes to find its trace contexts. They are the end of `head`, the prefix
+ * of every trace context. The first byte is a control character that cannot occur in JSON payloads, so false matches
+ * are rare and the search is fast.
  */
 const searchBytes = head.subarray(1);
 
@@ -36,8 +37,8 @@ const indexOfContext = (buf: Uint8Array, from: number): number => Buffer.prototy
 export const mayHaveContexts = (buf: Uint8Array): boolean => indexOfContext(buf, 0) >= 0;
 
 /**
- * The byte search for trace contexts gives up if it finds more than one false match per this many bytes, because
- * decoding the item is then faster.
+ * To avoid decoding every item of a batch, we search the raw bytes for trace contexts. If the search finds more than
+ * one false match per this many bytes, it gives up, because decoding the item is then faster.
  */
 const bytesPerMiss = 64;
 
@@ -83,7 +84,8 @@ export function addContexts({ buf, starts, ends }: Items, added: readonly Added[
   // Each item grows by its context, and its length prefix may need one more byte.
   const room = added.length * (head.length + traceparentBytes + 1);
   const out = Buffer.allocUnsafe(room + buf.length);
-  // Put the input at the end of `out`, so that `copyWithin` can move each part into place without creating views.
+  // Copy the input to the end of `out` first. `copyWithin` can then move each part forward into place, which avoids
+  // allocating a subarray for each part.
   out.set(buf, room);
   let at = 0;
   let copied = 0;

@@ -56,7 +56,10 @@ export class SpanGroup {
     return this.spans.size === 0;
   }
 
-  /** Starts the span of an item and returns its context. Without `parent`, the span begins a new trace. */
+  /**
+   * Starts the span of one job in a batch, and returns the span's context. `item` is the job's index in the batch.
+   * Without `parent`, the span begins a new trace.
+   */
   begin(item: number, parent: SpanContext | undefined, own: Attributes): SpanContext {
     const { method, verb, kind, startMs, call } = this.operation;
     const isInCall = parent?.traceId === call?.traceId && parent?.spanId === call?.spanId;

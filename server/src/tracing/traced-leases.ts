@@ -7,12 +7,12 @@ import { digitOf } from "./context.js";
  * gets no span.
  */
 const leasesMax = 10_000;
-/** A job is identified by this many hexadecimal digits at the end of its ID. */
+/** The set of traced jobs stores only this many hexadecimal digits from the end of each job ID. */
 const digits = 6;
 
 /**
- * A set of job IDs that reads the IDs directly from an encoded request, without creating strings. It compares only the
- * last six hexadecimal digits, so IDs with the same ending count as equal.
+ * The IDs of the running jobs that are being traced. IDs are looked up directly in an encoded request, without creating
+ * strings. Only their last six hexadecimal digits are compared, so IDs with the same ending count as equal.
  */
 export class TracedLeases {
   private readonly tails = new Set<number>();

@@ -33,8 +33,8 @@ export function detach(task: string, work: Promise<unknown> | undefined): void {
 }
 
 /**
- * Installs the handler for uncaught exceptions, such as those from Node's own callbacks. An error from a connection or
- * a detached task is reported, and the process continues. Any other error ends the process.
+ * Installs the handler for uncaught exceptions. An error from a connection, or from background work started with
+ * `detach`, is reported and the process continues. Any other error ends the process.
  */
 export function onUncaught(log: Log, connectionFailed: (cause: unknown) => void): void {
   process.on("uncaughtException", (cause) => {

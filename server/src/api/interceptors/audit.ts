@@ -24,9 +24,9 @@ export const audit =
     if (request.stream || principalOf(call) === undefined || !isAudited(request.method)) return next(request);
     const startedMs = guard.audit.clock.monotonicMs();
     const caller = principalOf(call)!;
-    // A caller may mistakenly send an API key's secret in the `keyHash` field, which can also be part of the URL. The
-    // audit record therefore includes the value only if it is the hash of a key that the caller may see. This way, the
-    // record neither leaks a secret nor reveals whether a secret is valid.
+    // Keep API key secrets out of the audit log. A caller may mistakenly send the secret in the `keyHash` field, which
+    // can also be part of the URL. The record therefore includes that value only if it is the hash of a key that the
+    // caller may see. This way, the record does not reveal whether a secret is valid either.
     const { keyHash = "" } = request.message as { keyHash?: string };
     const named = guard.directory.identityOf(keyHash);
     const mayBeKey = keyHash !== "" && (named === undefined || !sees(caller, named));

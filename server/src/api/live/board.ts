@@ -51,15 +51,15 @@ interface CachedRow {
   /** The value of `Board.version` when this row last changed. */
   version: number;
   /**
-   * Cache refreshes are numbered. This is the number of the last refresh that found this row. A row that the latest
-   * refresh did not find is removed from the cache.
+   * The number of the last cache refresh that found this row. A row that the latest refresh did not find is removed
+   * from the cache.
    */
   round: number;
 }
 
 /**
- * Cached rows are read again after this many milliseconds, even if nothing was written to the Raft log. A topic can
- * override this interval with `everyMs`.
+ * The dashboard's cached data is refreshed after this many milliseconds, even if nothing was written to the Raft log.
+ * Each kind of data (`LiveTopic`) can override this interval with `everyMs`.
  */
 const quietMs = 1_000;
 /**
@@ -80,8 +80,8 @@ export class Board {
   /** Maps the key of each removed row to the version in which it was removed. */
   private gone = new Map<string, number>();
   /**
-   * The cache no longer knows which rows were removed up to and including this version. A subscriber at an older
-   * version must be sent all rows again.
+   * The cache remembers only the rows that were removed after this version. A subscriber at an older version cannot be
+   * sent just the changes, and must get all rows again.
    */
   private forgotten = 0;
   private round = 0;

@@ -166,8 +166,8 @@ export class LiveHub {
   }
 
   /**
-   * Returns the row caches (boards) for a subscriber's topics, and creates any that are missing. The caches are also
-   * added to `used`, so that they are kept for the next round of updates.
+   * Returns the caches (`Board` objects) for the dashboard data that a subscriber watches, and creates any that are
+   * missing. The caches are also added to `used`, so that they are kept for the next update.
    */
   private viewOf({ call, request }: Watcher, used: Map<string, Map<LiveTopic, Board>>): TenantView {
     const tenant = tenantOf(call);
@@ -184,9 +184,8 @@ export class LiveHub {
   }
 
   /**
-   * After a slow cache refresh, a tenant has to wait for a cooldown period before the next refresh. During that period,
-   * this method returns the tenant's cached rows as they are. Otherwise, it returns undefined, which means that the
-   * rows should be refreshed.
+   * Returns the cached dashboard data of a group of subscribers if it must not be refreshed yet, and otherwise
+   * undefined. After a slow refresh, the group has to wait for a cooldown period before the next one.
    */
   private duringCooldown({ tenant, boards }: TenantView): Sources | undefined {
     if (!this.cooldowns.has(tenant)) return undefined;
@@ -210,9 +209,9 @@ export class LiveHub {
 }
 
 /**
- * Returns how many milliseconds to pause after work that took `tookMs` milliseconds. The pause is based on the CPU time
- * used since `before`, if that is shorter. On a busy machine, the elapsed time can be much longer than the CPU time,
- * and would cause pauses so long that clients would give up and reconnect.
+ * Returns how many milliseconds to pause after work that took `tookMs` milliseconds. The pause is proportional to
+ * `tookMs` or to the CPU time used since `before`, whichever is less. On a busy machine, the elapsed time alone could
+ * make the pause so long that clients would give up and reconnect.
  */
 function pauseAfter(tookMs: number, before: NodeJS.CpuUsage): number {
   const { user, system } = process.cpuUsage(before);

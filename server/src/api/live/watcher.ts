@@ -82,9 +82,11 @@ export class Watcher {
   }
 
   /**
-   * Returns the subscriber's next encoded responses, or an empty list if there is nothing to send. If `whole` is true,
-   * as it is for `Poll`, the method also waits for the count of new jobs and returns everything in a single response.
-   * Throws if the caller lacks permission for any of the watched data.
+   * Returns the next encoded updates for a subscribed dashboard, or an empty list if there is nothing to send. Throws
+   * if the caller lacks permission for any of the watched data.
+   *
+   * `Poll` can send only one response, so it sets `whole`. The method then waits until the count of new jobs is ready,
+   * and puts everything into a single response.
    */
   async next({ boards, tenant, index }: Sources, whole = false): Promise<Uint8Array[]> {
     this.checkAccess(boards);

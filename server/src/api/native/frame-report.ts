@@ -1,6 +1,6 @@
-// Validates one frame (a request message on a `StreamLifecycle` stream) and builds its response. Invalid acks and jobs
-// are removed before the frame is written to the Raft log. Their errors are then inserted into the engine's response,
-// so that the results are in the same order as the request's items.
+// Validates one request message (a frame) on a `StreamLifecycle` stream, and builds its response. Invalid acks and jobs
+// are removed before the request is written to the Raft log. Their errors are later merged with the results of the
+// valid items, so that the response lists everything in the order of the request.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -51,8 +51,9 @@ export class FrameReport {
    */
   readonly freeSlots: number | undefined;
   /**
-   * This is set if the request is a long poll that returns as soon as the worker loses a lease, for example because a
-   * job was cancelled. The value is the `lease_revision` that the worker received in its previous response.
+   * Set if the request is a long poll that waits until the worker loses a job's lease, for example because the job was
+   * cancelled. The value is the last `lease_revision` that the worker has seen, a number that changes with each lost
+   * lease.
    */
   readonly watchedRevision: number | undefined;
   /**
@@ -186,10 +187,10 @@ export class FrameReport {
   }
 
   /**
-   * Reports whether the request was an empty poll, which tried to fetch jobs and neither acknowledged nor enqueued any.
-   * Call this only if the fetch found no jobs. The server delays its response to an empty poll, so that the client does
-   * not poll in a tight loop. A request that sets `free_slots` is never delayed, because such a worker waits for jobs
-   * in a separate long poll.
+   * Reports whether the response should be delayed, so that an idle client does not poll in a tight loop. That applies
+   * to a request that tried to fetch jobs and neither acknowledged nor enqueued any. A request that sets `free_slots`
+   * is never delayed, because such a worker waits for jobs in a separate long poll. Call this only if the fetch found
+   * no jobs.
    */
   isIdle(response: Uint8Array): boolean {
     return (

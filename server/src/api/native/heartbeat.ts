@@ -66,11 +66,12 @@ function withCommand(response: Uint8Array, command: string): Uint8Array {
 }
 
 /**
- * Handles the last heartbeat of a worker that is shutting down. It removes the worker from the worker list and clears
- * any quiet or stop command for it, so that the next worker with the same ID can fetch jobs.
+ * Handles the last heartbeat of a worker that is shutting down. It removes the worker from the worker list. It also
+ * clears any operator command that told the worker to stop fetching or to exit, so that the next worker with the same
+ * ID can fetch jobs.
  *
- * An API key that is restricted to certain queues may not clear such a command, because any key can claim any worker
- * ID. In that case, the worker stays in the list, so that operators can still see the command.
+ * An API key that is restricted to certain queues may not clear such a command, because it could be using another
+ * worker's ID. In that case, the worker stays in the list, so that operators can still see the command.
  */
 async function leave(deps: NativeDeps, table: WorkerRegistry, call: Call, facts: WorkerFacts): Promise<void> {
   const { workerId: id, hostname, queues } = facts;

@@ -207,9 +207,9 @@ class LifecycleStream implements BidiStream {
     try {
       if (!report.hasWork && report.jobsRejected && this.rejectsWholeFrame(report, report.jobsRejected))
         return await this.respond(report, report.rejectionResponse(report.jobsRejected));
-      // Some jobs in this request are invalid, but the request is a retry of one that was already executed. The jobs
-      // may have been accepted the first time, if the server's limits were different then. We therefore reject the
-      // request as a whole, because errors for individual jobs would claim that those jobs were never enqueued.
+      // This request is a retry of one that was already executed, but some of its jobs now fail validation, for example
+      // because the server's limits have changed. Errors for the individual jobs would tell the client that they were
+      // never enqueued, which may be false. We therefore return one error for the whole request.
       if (!report.hasWork && report.hasInvalidJobs && this.wasExecuted(report))
         return await this.respond(report, report.rejectionResponse(requestIdReused()));
       if (report.watchedRevision !== undefined) return await this.watchLeases(report, report.watchedRevision);
@@ -258,9 +258,9 @@ class LifecycleStream implements BidiStream {
   }
 
   /**
-   * Handles a long poll that tells a worker when it has lost a lease, for example because its job was cancelled. It
-   * responds as soon as that happens, or when the request's wait time is over. `known` is the `lease_revision` that the
-   * worker received in its previous response.
+   * Handles a long poll that tells a worker when it has lost a job's lease, for example because the job was cancelled.
+   * It responds as soon as that happens, or when the request's wait time is over. `known` is the last `lease_revision`
+   * that the worker has seen. That number changes whenever the worker loses a lease.
    */
   private async watchLeases(report: FrameReport, known: number): Promise<void> {
     if (this.isClosed) return;
@@ -287,8 +287,9 @@ class LifecycleStream implements BidiStream {
    * If the client is reading slowly, this returns a promise that resolves when more can be sent.
    */
   private respond(report: FrameReport, bytes: Uint8Array): void | Promise<void> {
-    // An error normally slows the stream down. Requests with a `retry_id` are exempt, because they come from the SDKs,
-    // which batch many unrelated calls into one request. One invalid call must not delay the other calls.
+    // The server normally throttles a stream whose requests keep failing. Requests from the SDKs, which we recognize by
+    // their `retry_id`, are exempt. An SDK batches many unrelated calls into one request, and one invalid call must not
+    // delay the others.
     const isStrike = report.error !== "" && !report.error.startsWith("OVERLOADED:") && !report.hasRetryId;
     this.strikes = isStrike ? this.strikes + 1 : 0;
     if (!this.isClosed) return this.out.send(bytes);
@@ -383,8 +384,8 @@ class LifecycleStream implements BidiStream {
     };
     const stopWaiting = (): void => {
       over = true;
-      // `cancel` returns false if a fetch is already being written to the Raft log. In that case, we do not respond
-      // here, because the result of that fetch becomes the response.
+      // Send an empty response, unless it is too late to cancel the fetch because it is already being written to the
+      // Raft log. In that case, the fetch's result becomes the response.
       if (waiting?.cancel()) none();
     };
     const onWaiting = (started: WaitingFetch): void => {

@@ -116,8 +116,8 @@ export const apiKeyMethods = (deps: RpcDeps): Handlers<typeof AuthService> => ({
     // The caller may identify the key by its hash or by its secret. Any value that is not a known hash could be an
     // attempt to guess a secret, so such requests are rate limited.
     if (!isAdmin(who) && guard.directory.identityOf(request.keyHash) === undefined) spendGuess(guard, who);
-    // `keyHash` can normally hold either a key's hash or its secret. If `byName` is set, the client got the value by
-    // looking the key up by name, so we treat the value only as a hash.
+    // A client normally identifies the key by its hash or by its secret, and sends either one in `keyHash`. If `byName`
+    // is set, the client has looked up the hash by the key's name, so the value is never treated as a secret.
     const hash = byName === "" ? resolveKeyHash(guard, who, request.keyHash) : request.keyHash;
     if (byName !== "" && guard.directory.hasSecret) checkName(guard, who, request.keyHash, byName);
     if (hash !== undefined) assertMayRevoke(guard, who, hash);
@@ -171,13 +171,14 @@ function checkUnambiguous({ directory }: Guard, key: string, keyHash: string): v
 }
 
 /**
- * Checks a request to revoke an API key that the client has looked up by `name`. Throws if `name` is also the secret of
- * another key, because it is then unclear which key is meant. Also throws if the key has been renamed since the lookup.
+ * Checks a request to revoke an API key by name, after the client has resolved `name` to `keyHash`. Throws if the key
+ * has been renamed since then. Also throws if `name` equals the secret of another key, because it is then unclear which
+ * key the user means.
  */
 function checkName(guard: Guard, who: Principal, keyHash: string, name: string): void {
   const { directory } = guard;
-  // The error below reveals whether `name` is the secret of an API key. The request is therefore rate limited, so that
-  // it cannot be used to guess secrets.
+  // The error below reveals whether `name` is the secret of an API key, so it could be used to guess secrets. The
+  // request is therefore rate limited, unless the caller is an admin.
   if (!isAdmin(who)) spendGuess(guard, who);
   const other = directory.identityOf(directory.hashOf(name.trim()));
   if (other !== undefined && other.keyHash !== keyHash && sees(who, other))
@@ -247,8 +248,8 @@ function generateKey({ guard, nowMs }: RpcDeps, who: Principal, namespace: strin
   const keyOf = (bytes: Buffer): string => `corvo_${bytes.toString("base64url")}`;
   if (requestId === "") return keyOf(randomBytes(32));
   const { directory, signing } = guard;
-  // Include the caller's namespace in the input from which the key is derived, because request IDs are unique only
-  // within that namespace. The new key itself may belong to a different namespace.
+  // The new API key is derived from the request ID, which is unique only within the caller's namespace. That namespace
+  // is therefore part of the input too, even if the new key belongs to a different namespace.
   const sender = `${who.identity.credential}${who.identity.keyHash} ${who.namespace}`;
   const atMs = nowMs();
   const hourAgoMs = atMs - limits.requestIdKeepMs;
@@ -313,8 +314,9 @@ function assertMayChange(guard: Guard, who: Principal, keyHash: string): void {
 }
 
 /**
- * Rejects a new, caller-supplied API key that has the format of a generated key. After a leaked key is revoked, its
- * owner's clients may still send it. If another tenant could recreate that key, that tenant would receive their jobs.
+ * Prevents a tenant from recreating another tenant's revoked API key, by rejecting any new, caller-chosen key that
+ * looks like a generated key. The old owner's clients may still send the revoked key, so their jobs would go to whoever
+ * recreated it.
  */
 function checkChosenKey({ directory }: Guard, who: Principal, given: string, keyHash: string): void {
   if (!who.overAll && generatedKeyPattern.test(given) && directory.identityOf(keyHash) === undefined)

@@ -27,8 +27,8 @@ export function listAuditLogs(
     method: method.toUpperCase(),
     pathPrefix,
     subject,
-    // Server-wide admins belong to the `default` namespace, so their audit records are stored there even when they act
-    // on another namespace. We therefore hide admins' records from callers who may see only `default`.
+    // Hide admins' records from callers who may see only the `default` namespace. Server-wide admins belong to that
+    // namespace, so its audit log can reveal what they did in other namespaces.
     exceptRole: namespace === defaultNamespace && !who.seesAll ? "admin" : "",
     fromMs: fromMs ?? 0,
     toMs: toMs ?? Number.POSITIVE_INFINITY,

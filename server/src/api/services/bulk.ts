@@ -73,7 +73,8 @@ type BulkResponse = MessageInitShape<typeof pb.BulkResponseSchema>;
 export function bulkService(given: ServiceDeps): Handlers<typeof pb.BulkService> {
   const runner = given.bulkRunner;
   const deps: BulkContext = { ...given, runner, previews: new Previews() };
-  // Whenever this node becomes the leader, it resumes the tasks that a restart or an earlier leader left unfinished.
+  // Whenever this node becomes the leader, it resumes the background bulk actions that a restart or an earlier leader
+  // left unfinished.
   void deps.replica.whenServing().then(() => runner.wake());
   let wasServing = false;
   given.events.onEntry(() => {
@@ -198,10 +199,10 @@ function runRemembered(
 ): Promise<BulkResponse> {
   const { jobs, unknownIds: unknown, damagedJobIds, unchangedSinceFence, unchangedSinceIndex } = immediate!;
   const since = { fence: Number(unchangedSinceFence), index: Number(unchangedSinceIndex) };
-  // Derive the request IDs of the commands that change the jobs from the client's request ID, keeping its prefix. The
-  // engine's deduplication table is partitioned by prefix, so the stored job selection and the results of these
-  // commands end up in the same partition. The selection is older and is therefore evicted first, so a retry never
-  // finds the selection without the results.
+  // A retry must never find the saved list of selected jobs without also finding the results for those jobs. Both are
+  // kept in the request deduplication table, which is partitioned by the prefix of the request ID and evicts the oldest
+  // entries first. We therefore keep the client's prefix in the ID for the results, so that the older list is always
+  // evicted before them.
   const id = `${request.requestId.slice(0, 20)}/${hash("sha256", `${logIndex}/${request.requestId}`, "base64url")}`;
   return runNow(
     deps,
@@ -358,9 +359,9 @@ function taskOf(reads: Reads, id: string): BulkTaskRecord {
 }
 
 /**
- * Returns the caller to record as the owner of a new bulk task. An admin's task normally covers all namespaces, and is
- * then visible only to admins. If all queues are in the `default` namespace, the task is limited to `default` instead,
- * so that other users of that namespace can follow its progress.
+ * Returns the caller to record as the owner of a new background bulk operation. An admin's operation normally covers
+ * all namespaces, so only admins can see it. If all of the shard's queues are in the `default` namespace, the operation
+ * is limited to `default` instead, so that other users there can follow its progress.
  */
 function ownerOfTask(deps: BulkContext, call: Call, target: string): Caller {
   const caller = callerOf(call);
@@ -409,7 +410,7 @@ function queued(call: Call, { id, logIndex }: BulkStarted, total: number) {
   };
 }
 
-/** Creates a task that runs in the background. */
+/** Starts a bulk operation that runs in the background. */
 async function startTask(deps: BulkContext, call: Call, request: pb.BulkRequest, chosen: Chosen): Promise<BulkStarted> {
   const blocks: Uint8Array[] = [];
   const turn = new Turn(call.principal);

@@ -68,8 +68,8 @@ function gap(from: number, to: number): EventMessage {
 }
 
 /**
- * Converts an event to its API message. If the caller is restricted to certain queues, `view` translates the queue
- * name, and event data that would reveal server-wide spending is omitted.
+ * Converts an event to its API message. `view` is set if the caller may see only some queues. The queue name is then
+ * converted to the name that the caller uses, and event data that would reveal server-wide spending is omitted.
  */
 export function eventMessage(event: EventRecord, type: string, view: EventView | undefined): EventMessage {
   const isHidden = view !== undefined && revealsOthers(type, event.data);

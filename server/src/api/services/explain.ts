@@ -1,5 +1,5 @@
-// Explains why a job is not running. For an unfinished job, the explanation comes from the engine. For a finished job,
-// it is built from the job's record in the archive.
+// Explains why a job is not running. For an unfinished job, the explanation comes from the state machine in memory. For
+// a finished job, it is built from the job's record on disk.
 
 import { type Explanation, jobStateNames, type Reason, ReasonCode } from "@corvo/engine";
 import { type ExplainReason, ExplainReasonSchema, type ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
@@ -52,8 +52,8 @@ function causeIn({ reasons }: Explanation): Reason {
 }
 
 /**
- * The reasons that keep a job blocked until someone intervenes. When a job waits for several other jobs, a job with one
- * of these reasons is reported as the root cause in preference to a job that is simply still running.
+ * The reasons that keep a job blocked until someone intervenes. When we explain why a job is still waiting for its
+ * dependencies, we prefer to name a dependency that is blocked for one of these reasons.
  */
 const lasting: ReadonlySet<number> = new Set([
   ReasonCode.held,
@@ -67,8 +67,8 @@ const lasting: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Reports whether a reason keeps a job blocked until someone intervenes. For a job that is waiting at a step, this is
- * the case if the reason has a `remedy`, which means that the step needs a signal or a person's answer.
+ * Reports whether a reason keeps a job blocked until someone intervenes. A job that is paused at a workflow step counts
+ * as blocked only if the step needs a signal or a person's answer, in which case `remedy` is set.
  */
 function needsAction({ code, remedy, detail }: Reason): boolean {
   if (code === ReasonCode.limit) return detail === "paused";
@@ -110,8 +110,9 @@ async function nameMissingDependency(deps: ServiceDeps, call: Call, { id, reason
 }
 
 /**
- * To run a child job again, the user may have to retry its parent or a more distant ancestor. We follow at most this
- * many parent links to find that ancestor. After that, we suggest running `corvo explain` on the next ancestor.
+ * A finished child job can sometimes be run again only by retrying its parent or a more distant ancestor. The search
+ * for that ancestor goes up at most this many levels, and then suggests running `corvo explain` on the job that it has
+ * reached.
  */
 const parentsMax = 32;
 

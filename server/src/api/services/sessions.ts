@@ -39,8 +39,8 @@ export const sessionMethods = (deps: RpcDeps): Handlers<typeof AuthService> => (
   },
   async signOut(_request, context) {
     const call = callOf(context);
-    // Read the cookie directly, because normal authentication ignores it in requests without a Connect protocol header.
-    // The response always clears the cookie, so the session must be revoked for those requests too.
+    // Signing out always clears the cookie, so it must always revoke the session too. We therefore read the cookie
+    // directly: normal authentication ignores it if the request has no Connect protocol header.
     const found = deps.guard.sessions.findAlsoExpired(cookieOf((name) => call.header(name), sessionCookie));
     if (!(found instanceof RpcError)) {
       // Signing out is never rate limited. That is safe, because each session can be revoked only once, and creating

@@ -97,9 +97,9 @@ function assertMayChange(
   guard.granting.assertMayGrantRoles(who, [...new Set(added.map((grant) => readGrant(grant).role))]);
   for (const grant of added) guard.granting.assertMayGrantToUsers(who, grant);
   if (who.overAll) return;
-  // A user who gets a role through a group no longer gets the default role. Suppose that the default role lets users
-  // enqueue jobs in another namespace. By giving their group a role, the caller could move those users, and their
-  // future jobs, into the caller's own namespace. Only a server-wide admin may do that.
+  // Stop a namespace's admin from capturing another namespace's users. Giving a group a role replaces the default role
+  // of its users. If the default role lets them enqueue jobs in another namespace, their future jobs would move to the
+  // caller's namespace. Only a server-wide admin may make such a change.
   const { defaultRole } = guard.sso.settings;
   const usual = readGrant(defaultRole || "readonly");
   if (added.length > 0 && usual.role !== "readonly" && usual.namespace !== who.namespace)

@@ -33,9 +33,9 @@ export function previewRetry(
 export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
   const rule = commandRule(Verb.SIGNAL);
   const signal = command(deps, StepService.method.signalJob);
-  // This variant of the signal handler is used when the disk is too full for a large signal. It sets `addsJobs`, so
-  // that the signal is treated like a new job on a full disk: it is rejected, unless it is a retry of a request that
-  // has already succeeded.
+  // This handler is used when the disk is too full for a large signal. It rejects the signal, unless the request is a
+  // retry of one that has already succeeded. New jobs follow the same rule on a full disk, so setting `addsJobs` gives
+  // us that behavior.
   const signalIfRetried = command(deps, StepService.method.signalJob, {
     ...rule,
     validate(bytes, options) {
@@ -64,8 +64,8 @@ export function stepService(deps: RpcDeps): Handlers<typeof StepService> {
         });
       const page = await withWarmValues(deps, readPage, (found) => found?.values ?? []);
       if (page === undefined) throw jobNotFound(jobId);
-      // The `steps` and `unreadSignals` objects load their values lazily. We copy the objects to force the values to
-      // load now, because a later change to the job could erase them.
+      // Each step and signal loads its data lazily, through getters. We copy them to load that data now, because a
+      // later change to the job could erase it.
       return {
         ...page,
         steps: page.steps.map((one) => ({ ...one })),

@@ -32,8 +32,8 @@ function parsePeriod(given: string): { period: string; ms: number } {
 /** While adding up usage, we yield to other requests after this many records, which take about a millisecond. */
 const rowsPerTurn = 2_000;
 /**
- * The maximum number of times that adding up usage may start over. It has to start over whenever the engine merges old
- * usage records into longer time buckets, which happens in a burst once a minute.
+ * The maximum number of times that a scan of the usage records may start over. A scan starts over whenever the engine
+ * merges old records, which it does several times in a row once a minute.
  */
 const restartsMax = 20;
 

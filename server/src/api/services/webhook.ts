@@ -70,9 +70,9 @@ export const webhookService = (deps: ServiceDeps): Handlers<typeof WebhookServic
       assertMayChange(deps, callOf(context), request.id);
       return changes.testWebhook(request, context);
     },
-    // This handler generates a new random secret on every call, which the engine uses only if no secret exists yet. A
-    // retry would therefore look like a different request with the same request ID, and the engine would reject it. We
-    // clear the request ID to avoid that.
+    // Returns the secret that signs job callbacks. Each call proposes a new random secret, which the engine stores only
+    // if none exists yet. We clear the request ID, because a retry proposes a different secret, and the engine rejects
+    // a request ID that is reused with different content.
     revealCallbackSecret: (request, context) =>
       changes.revealCallbackSecret({ ...request, initialSecret: newSecret(), requestId: "" }, context),
     listWebhookDeliveries({ id, state, limit }, context) {
@@ -172,9 +172,9 @@ function assertMayChange(deps: ServiceDeps, call: Call, id: string): void {
 }
 
 /**
- * Throws if a webhook ID belongs to a namespace in another shard. Callers in `default` may choose the ID of a new
- * webhook, so an admin who meant to change a tenant's webhook would otherwise create one in `default`. The engine makes
- * the same check within its own shard.
+ * Throws if a webhook with this ID exists in another shard. This catches an admin who means to update a tenant's
+ * webhook but forgets to select the tenant's namespace. Without the check, the request would create a second webhook
+ * with that ID in `default`. The engine makes the same check within its own shard.
  */
 function assertIdIsNotElsewhere({ shard, shards }: ServiceDeps, id: string): void {
   if (id === "" || shard.number !== 0) return;

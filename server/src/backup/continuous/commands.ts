@@ -22,7 +22,7 @@ export interface BackupPeriod extends Period {
   end: "gap" | "stopped" | "open";
 }
 
-/** Lists the periods that can be restored, oldest first. Throws `BackupError`. */
+/** Lists the time ranges for which the bucket allows a point-in-time restore, oldest first. Throws `BackupError`. */
 export async function listBackupPeriods(options: BucketOptions): Promise<BackupPeriod[]> {
   const bucket = new Bucket(options, systemClock);
   const timelines = await readTimelines(bucket);

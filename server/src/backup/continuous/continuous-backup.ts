@@ -115,9 +115,9 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   /**
-   * Starts the backup of a standalone server. Rejects if the bucket has changes that the data directory lacks, as
-   * happens when a disk was rolled back. A new or restored server also waits until each shard has uploaded its first
-   * base backup.
+   * Starts the continuous backup of a standalone server. Rejects if the backup is newer than the local data, as happens
+   * when a disk was rolled back. On a new or restored server, it also waits until each shard has uploaded its first
+   * full backup.
    */
   private async startAlone(wasEmpty: boolean): Promise<void> {
     const { uploaders } = this;
@@ -209,8 +209,8 @@ export class ContinuousBackup implements BackgroundWork {
   }
 
   /**
-   * Resolves to this cluster's claim, which is the record that reserves a timeline (a section of the bucket) for the
-   * cluster's backup. It first checks that the claim is still valid, unless that was checked recently.
+   * Returns the record that reserves a numbered section of the bucket for this cluster's backup. It first checks that
+   * the reservation is still valid, unless that was checked recently.
    */
   private async currentClaim(): Promise<Claim> {
     this.claiming.poll();
@@ -252,8 +252,8 @@ export class ContinuousBackup implements BackgroundWork {
       });
     }
     await forgetSource(this.node.options.dataDir);
-    // The test for conditional writes can fail because the bucket is full. That failure is ignored, because the server
-    // needs this method's result in order to delete expired objects and free space.
+    // Warn if the bucket does not support conditional writes. If the test itself fails, carry on: the bucket may be
+    // full, and the server can delete expired objects to free space only after this method has succeeded.
     if (!(await bucket.hasConditionalWrites().catch(() => true)))
       log.warn("the backup's bucket ignores conditional writes, so --restore-if-empty cannot restore from it");
     log.info("continuous backup is on", { url: bucket.url, timeline: claim.number });
@@ -300,8 +300,8 @@ export class ContinuousBackup implements BackgroundWork {
     try {
       if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.retentionMs);
     } finally {
-      // The claim record, which reserves this cluster's timeline in the bucket, never expires. It is rewritten
-      // regularly, so that it is encrypted with the new key after a key rotation.
+      // Rewrite the record that registers this cluster's backup in the bucket. Unlike other objects, that record never
+      // expires, so it would otherwise stay encrypted with the old key after a key rotation.
       const claim = await this.currentClaim();
       if (this.uploaders[0].log.error === undefined) await this.bucket.putJson(claimPath(claim.number), claim);
     }

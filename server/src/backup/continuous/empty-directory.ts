@@ -1,6 +1,6 @@
-// Decides what a server with `--backup-url` does when its data directory is empty. The server starts without data only
-// if the bucket confirms that it has no backup. Otherwise the empty server would write the newest history in the
-// bucket, and a later restore would choose that history instead of the real data.
+// Decides what a server with `--backup-url` does when its data directory is empty. The server may start without data
+// only if the bucket is confirmed to hold no backup. Otherwise it would upload its empty state as the newest backup,
+// and a later restore would choose that instead of the real data.
 import { readdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { repeat, sleepOrAbort } from "@corvo/protocol";
@@ -42,8 +42,8 @@ export async function prepareEmptyDirectory(
         `run corvo restore ${bucket.url} --data-dir ${options.dataDir}, or add --restore-if-empty on a single server; to start without that data, give --backup-url a new prefix`,
       );
     };
-    // If there is a backup but `--restore-if-empty` is not set, this throws right away. Otherwise the error would come
-    // only after the wait below for the previous server to stop.
+    // Fail early if the bucket has a backup but `--restore-if-empty` is not set. Without this check, the operator would
+    // see the error only after the loop below has waited for the previous server to stop.
     await needsRestore(found);
     if (!(await bucket.hasConditionalWrites()) && backup.restoresIfEmpty)
       throw new BackupError(
@@ -78,8 +78,8 @@ const activityOf = (timelines: readonly Timeline[]): string =>
   JSON.stringify(timelines.map(({ claim, statuses }) => [claim.number, statuses]));
 
 /**
- * Waits until no other server is writing to the backup, and resolves to the backup's timelines. That is the case when
- * the previous server has shut down cleanly, or has written nothing for `silenceMs`.
+ * Waits until the previous server has stopped writing to the bucket, and then returns all backup histories (timelines)
+ * in the bucket. The server counts as stopped if it has shut down cleanly, or has written nothing for `silenceMs`.
  */
 async function whenAbandoned(
   bucket: Bucket,
@@ -100,7 +100,7 @@ async function whenAbandoned(
 }
 
 /**
- * Restores the latest state from the bucket, and reserves a new timeline in which this server continues the backup. If
+ * Restores the latest state from the bucket, and registers this server there as the one that continues the backup. If
  * another server wrote to the bucket during the restore, it discards the restored data and resolves to false.
  */
 async function takeOver(

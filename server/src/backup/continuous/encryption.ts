@@ -1,10 +1,15 @@
-// Compresses and encrypts the objects of a backup, in the thread pool.
+// Compresses (zstd) and encrypts (AES-256-GCM) the objects of a backup, in the thread pool. Each object's key and nonce
+// are derived with HKDF (RFC 5869) from the backup key and a random salt. The object's path is authenticated too, so
+// objects cannot be swapped. That path does not include the bucket's prefix, so a backup can be copied elsewhere.
 //
-// An object starts with a header: `CORVOBK` and a digit for the storage format (8 bytes), a random salt (32), a value that
-// identifies the key (8), a CRC-32 of those (4), the version of Corvo that wrote it (32) and a CRC-32 of that (4). The checksums
-// tell a damaged header from a wrong key or another format. The rest is zstd inside AES-256-GCM, with a key and a nonce that
-// HKDF (RFC 5869) derives from the backup key and the salt. The object's path is authenticated too, so objects cannot be
-// swapped. That path does not include the bucket's prefix, so a backup can be copied elsewhere.
+// An object starts with the header below. Its checksums distinguish a damaged header from a wrong key or another
+// format.
+// - `CORVOBK` and a digit for the storage format (8 bytes)
+// - The salt (32 bytes)
+// - An identifier of the key (8 bytes)
+// - A CRC-32 of the fields above (4 bytes)
+// - The version of Corvo that wrote the object (32 bytes)
+// - A CRC-32 of the version (4 bytes)
 
 import { hkdfSync, randomBytes, subtle } from "node:crypto";
 import { promisify } from "node:util";

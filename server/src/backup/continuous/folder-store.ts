@@ -86,7 +86,8 @@ export class FolderStore implements ObjectStore {
    */
   private inTurn<T>(run: () => Promise<T>): Promise<T> {
     const result = this.last.then(() => {
-      // An operation that has timed out still occupies a thread of the pool, so later operations fail until it returns.
+      // Fail at once if an earlier file operation has timed out but is still running. Starting another could block one
+      // more thread of Node's thread pool.
       if (this.isBusy) throw new Error(hangs);
       this.isBusy = true;
       const running = run().finally(() => {

@@ -1,14 +1,14 @@
-// The objects that make up one shard's history within a timeline. Their names say enough to plan a restore from a listing.
+// Reads and writes the objects that make up one shard's continuous backup. Their names contain enough to plan a restore
+// from a listing of the bucket. TIMELINE identifies the backup history of one cluster.
+// - `TIMELINE/shard-N/bases/INDEX-TIME-PARTS-DAMAGED-ID` is the manifest of a base backup (a full copy of the shard).
+//   It is written after the backup's parts.
+// - `TIMELINE/shard-N/parts/ID-NUMBER` is one part of a base backup. Together, the parts form a backup file.
+// - `TIMELINE/shard-N/log/LAST-FIRST-TIME-RANDOM` holds consecutive committed log entries.
+// - `status/TIMELINE-shard-N` records how far the backup reaches. It is rewritten regularly.
 //
-//   TIMELINE/shard-N/bases/INDEX-TIME-PARTS-DAMAGED-ID   The manifest of a base, which is written after its parts.
-//   TIMELINE/shard-N/parts/ID-NUMBER                     A piece of a base, which has the format of a backup file.
-//   TIMELINE/shard-N/log/LAST-FIRST-TIME-RANDOM          Consecutive committed log entries.
-//   status/TIMELINE-shard-N                              How far the history reaches. It is rewritten regularly.
-//
-// A "base" is a base backup, which is a full copy of the shard. A log object's name starts with its last log index, so
-// a listing can begin at the first object that contains a given entry. The random suffix keeps two servers from
-// overwriting each other's entries. A content hash is not used for that, because anyone who can list the bucket could
-// then test guesses about the encrypted content.
+// A log object's name starts with its last log index, so a listing can begin at the first object that contains a given
+// entry. The random suffix keeps two servers from overwriting each other's entries. A content hash is not used for
+// that, because anyone who can list the bucket could then test guesses about the encrypted content.
 
 import { hash, randomBytes } from "node:crypto";
 import { corvoVersion } from "@corvo/protocol/formats";
@@ -32,9 +32,7 @@ export interface Base extends Moment {
   /** The base backup's ID, which consists of the time at which its upload began, a dot, and random digits. */
   id: string;
   parts: number;
-  /**
-   * How many ranges of finished jobs are missing from this base backup, because they were damaged on the server's disk.
-   */
+  /** How many damaged sections of the archive of finished jobs had to be left out of this backup. */
   damaged: number;
 }
 
@@ -55,8 +53,8 @@ export interface LogContent {
   /** The digest of the log entry just before this object's first entry, if the uploader knew it. */
   previous?: string;
   /**
-   * Describes the Raft term of the last entry. A node uses it to check that the upload matches its own log, even after
-   * it has deleted these entries from its disk.
+   * The Raft term of the last uploaded entry, with that term's range of log indexes. A node uses it to check that the
+   * upload matches its own log, even after it has deleted these entries from its disk.
    */
   span?: TermSpan;
   /**
@@ -67,14 +65,15 @@ export interface LogContent {
 }
 
 /**
- * The content of a shard's status object, which records how far the backup reaches. `index` and `timeMs` are the latest
- * point that can be restored. `index` is 0 until the first base backup has been uploaded.
+ * The content of the small file in the bucket that records how far a shard's continuous backup reaches. `index` (a Raft
+ * log index) and `timeMs` are the latest point that can be restored. `index` is 0 until the first full backup has been
+ * uploaded.
  */
 export interface Status extends Moment {
   writtenMs: number;
   /**
-   * Describes the Raft term of the last uploaded entry, like `LogContent.span`. It is repeated here because the log
-   * object with that entry may have expired and been deleted.
+   * Describes the Raft term of the last uploaded entry, so that a node can check that the upload matches its own log.
+   * The uploaded log has the same information (`LogContent.span`), but it is deleted when its retention expires.
    */
   span?: TermSpan;
   /** Whether a standalone server wrote this status at shutdown, after it had uploaded all of its changes. */
@@ -103,7 +102,7 @@ export const digestOf = ({ term, type, data }: LoggedEntry): string => `${term}-
  */
 export const entryHeadBytes = 16;
 
-/** Names, lists and writes the objects that hold one shard's backup within one timeline. */
+/** Names, lists and writes the objects in the bucket that hold one cluster's continuous backup of one shard. */
 export class ShardHistory {
   readonly folder: string;
   readonly statusPath: string;
@@ -133,7 +132,10 @@ export class ShardHistory {
     return Array.from({ length: parts }, (_, part) => this.partPath(id, part));
   }
 
-  /** Lists the base backups, oldest first. An unfinished upload has no manifest yet, and is not listed. */
+  /**
+   * Lists the shard's full backups, oldest first. A backup is listed only once its manifest exists, which is the last
+   * file to be uploaded.
+   */
   async bases(): Promise<Base[]> {
     return (await this.bucket.list(`${this.folder}/bases`)).flatMap(({ name }) => {
       const match = /^(\d{16})-(\d+)-(\d{1,7})-(\d+)-(\d+\.\w+)$/.exec(name);
@@ -144,8 +146,8 @@ export class ShardHistory {
   }
 
   /**
-   * Lists the log objects whose last log index is at least `from`, ordered by their first index. Several objects can
-   * contain the same entry.
+   * Lists the uploaded pieces of the Raft log that end at index `from` or later, ordered by their first index. The
+   * pieces can overlap.
    */
   async log(from = 0): Promise<LogObject[]> {
     const listed = await this.bucket.list(`${this.folder}/log`, { after: sortable(from) });

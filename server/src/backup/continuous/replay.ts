@@ -1,5 +1,5 @@
-// Applies a shard's uploaded Raft log to an engine that was loaded from a base backup, and checks that the log has no
-// gaps or conflicting entries.
+// Replays a shard's uploaded Raft log on top of a full backup, and checks that the log has no gaps or conflicting
+// entries.
 
 import { type Engine, InvariantBroken } from "@corvo/engine";
 import { EntryReader } from "@corvo/protocol";
@@ -53,8 +53,8 @@ export function missingLog({ folder }: ShardHistory, first: number, last: number
 /** Replays the log objects that follow a base backup, up to a target time. */
 export class Replay {
   /**
-   * The points in the log that the replay has reached, starting with the base backup. If the replay fails, the last of
-   * these points can still be restored.
+   * The points in the Raft log that have been replayed so far, starting with the full backup that the replay began
+   * from. If the replay fails, the last of these points can still be restored.
    */
   reached: Moment[];
   hasStarted = false;
@@ -64,8 +64,8 @@ export class Replay {
    */
   readonly damage: ObjectDamaged[] = [];
   /**
-   * The digests of log entries, keyed by log index. A digest is kept while a later object may contain the same entry or
-   * directly follow it, so that conflicting objects are detected.
+   * The digests of replayed log entries, keyed by log index. They are used to detect backup files that contradict each
+   * other. A digest is kept only as long as a later file may need to be compared with it.
    */
   private readonly known = new Map<number, { digest: string; path: string }>();
   private readonly reader = new EntryReader();
@@ -73,13 +73,16 @@ export class Replay {
   constructor(
     private readonly history: ShardHistory,
     base: Moment,
-    /** The log objects to apply, sorted by their first log index. No entry may be missing between them. */
+    /**
+     * The uploaded pieces of the Raft log to apply, sorted by their first log index. There must be no gaps between
+     * them.
+     */
     private readonly objects: readonly LogObject[],
     /** The target time in Unix milliseconds. The replay stops before the first log entry that is later than this. */
     private readonly atMs: number,
     /**
-     * The log index that the replay must reach. The state at that index is already correct for the time `atMs`, so a
-     * damaged object after that index does not fail the restore.
+     * The log index that the replay must reach to restore the state at the target time. Damage to backup objects after
+     * that index does not fail the restore.
      */
     private readonly indexMin: number,
   ) {
@@ -87,8 +90,8 @@ export class Replay {
   }
 
   /**
-   * Applies the objects to the engine, and awaits `afterObject` after each one. Throws `ObjectDamaged` or
-   * `OtherVersion`.
+   * Applies the uploaded pieces of the Raft log to the state machine, and awaits `afterObject` after each piece. Throws
+   * `ObjectDamaged` or `OtherVersion`.
    */
   async run(engine: Engine, afterObject: (bytes: number) => Promise<void>): Promise<void> {
     this.hasStarted = true;
@@ -135,8 +138,9 @@ export class Replay {
   }
 
   /**
-   * Checks a log object against the objects that were already replayed, and throws `ObjectDamaged` if they conflict. It
-   * compares the entries that both objects contain, and the recorded digest of the entry before this object's first.
+   * Throws `ObjectDamaged` if a log file from the backup contradicts the files that were already replayed. Entries that
+   * appear in several files must be identical. Each file also records the digest of the entry just before it, and that
+   * digest must match too.
    */
   private compare({ path, first }: LogObject, { entries, previous }: LogContent, nextFirst: number): void {
     const check = (index: number, digest: string): void => {

@@ -1,5 +1,5 @@
-// Restores one shard from a base backup and the log entries that follow it. If an object is missing or damaged, the
-// restore tries the other base backups.
+// Restores one shard from a full backup (base backup) and the Raft log entries that follow it. If an object in the
+// bucket is missing or damaged, the restore tries the other full backups.
 import { appendFile, mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { BackupContent } from "@corvo/replica";
@@ -16,11 +16,14 @@ export interface ShardRestoreOptions<Result> {
   /** The moment to restore in Unix milliseconds, or Infinity for the latest one. */
   atMs: number;
   /**
-   * Only base backups at or below this log index are used. By default, the restore prefers the newest base backup
-   * before `atMs`.
+   * Only full backups at or below this log index are used as the starting point. By default, the restore prefers the
+   * newest full backup before `atMs`.
    */
   baseIndexMax?: number;
-  /** Writes the data directory, by loading the base backup `base` and then calling `replay` to apply the log. */
+  /**
+   * Writes the data directory, by loading the full backup `base` and then calling `replay` to apply the Raft log
+   * entries that follow it.
+   */
   write(base: BackupFile, replay: BackupContent["replay"]): Promise<Result>;
   /** Receives the fraction of the download that has been processed, from 0 to 1. */
   onProgress(share: number): void;
@@ -33,27 +36,30 @@ const baseFile = "base.tmp";
 export class ShardRestore<Result> {
   /** The errors for all damaged objects that the restore found, including those that it was able to work around. */
   readonly damage: ObjectDamaged[] = [];
-  /** The time of the restored state. After a failure, it is the latest time that can be restored, or 0 if none is known. */
+  /**
+   * The point in time that the restore reached, in Unix milliseconds. After a failure, it is the latest time that could
+   * be restored instead, or 0 if none is known.
+   */
   timeMs = 0;
 
   constructor(private readonly options: ShardRestoreOptions<Result>) {}
 
   async run(): Promise<Result> {
     const { history, atMs, baseIndexMax = Infinity } = this.options;
-    // The status object, which records how far the backup reaches, must be read before the other objects are listed. A
-    // running server keeps uploading, so a status that was read later could refer to objects that the listings lack.
+    // Read the backup's status, which says how far the backup reaches, before listing its files. A running server keeps
+    // uploading, so in the opposite order the status could refer to files that are not in our list.
     const status = await history.status().catch((cause) => this.note(cause));
     const bases = await history.bases();
-    // If the status object names a base backup that is not in the listing, its manifest has been lost. The base backup
-    // is added anyway, so that the attempt to restore it reports the missing manifest.
+    // `status` names the latest full backup. If that backup is missing from the listing, its manifest file has been
+    // lost. We add the backup anyway, so that the attempt to restore it reports the missing file.
     if (status?.base && status.base.timeMs > (bases.at(-1)?.timeMs ?? 0)) bases.push(status.base);
     const earlier = bases.filter(({ timeMs }) => timeMs <= atMs).reverse();
     const usable = earlier.filter(({ index }) => index <= baseIndexMax);
     const needed = Math.max(earlier[0]?.index ?? 0, status && status.timeMs <= atMs ? status.index : 0);
     let failure: ObjectDamaged | undefined;
     let brokenIndex = 0;
-    // Base backups with the fewest damaged ranges are tried first, even if they are older. Replaying the log from an
-    // older base backup recreates the records that were damaged on the server's disk before the newer one was taken.
+    // Try the most complete base backups (full copies of the shard) first, even if they are older. A newer copy may
+    // lack jobs that were damaged on the server's disk, and replaying the log from an older copy recreates those jobs.
     for (const base of usable.toSorted((a, b) => a.damaged - b.damaged)) {
       if (base.index < brokenIndex) continue;
       const log = await history.log(base.index + 1);
@@ -80,7 +86,8 @@ export class ShardRestore<Result> {
         const last = replay.hasStarted ? replay.reached.findLast(({ timeMs }) => timeMs > 0) : undefined;
         if (last === undefined) continue;
         this.timeMs = Math.max(this.timeMs, last.timeMs);
-        // Older base backups are skipped, because replaying the log from them would run into the same damaged object.
+        // The next attempts skip older full backups, because replaying the log on top of them would run into the same
+        // damaged object.
         brokenIndex = last.index + 1;
       }
     }
@@ -93,8 +100,8 @@ export class ShardRestore<Result> {
   }
 
   /**
-   * Returns an error if the log that follows `base` has a gap before the target time, or ends before the log index
-   * `needed`. Otherwise it returns undefined.
+   * Returns an error if the uploaded Raft log that follows the full backup `base` has a gap before the time being
+   * restored, or ends before the log index `needed`. Otherwise it returns undefined.
    */
   private gapAfter(base: Base, log: readonly LogObject[], needed: number, status?: Status): ObjectDamaged | undefined {
     const { history, atMs } = this.options;
@@ -111,9 +118,9 @@ export class ShardRestore<Result> {
     const { atMs, onWarning } = this.options;
     const end = endOfLog(base, log);
     const moments = [base, ...log].filter(({ index }) => index <= end.index);
-    // `enough` is the first point at or after the target time, and the replay must reach it. `last` is the first point
-    // strictly after the target time. The replay reads on to `last`, because the next object can hold more entries from
-    // the target millisecond.
+    // Find how far to replay the log. The replay must reach `enough`, the first backup object that ends at or after the
+    // target time. It then tries to continue through `last`, the first object that ends strictly after that time,
+    // because entries from the same millisecond can be split across objects.
     const enough = moments.find(({ timeMs }) => timeMs >= atMs) ?? end;
     const last = moments.find(({ timeMs }) => timeMs > atMs) ?? end;
     if (log.some(({ first, timeMs }) => first > last.index && timeMs > 0 && timeMs < atMs))

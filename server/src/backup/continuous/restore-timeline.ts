@@ -85,7 +85,10 @@ async function containing(timelines: readonly Timeline[], atMs: number): Promise
   );
 }
 
-/** Restores a timeline into `root`, which the caller must delete after an error. */
+/**
+ * Restores one cluster's backup history (`timeline`) into the directory `root`. If this throws, the caller must delete
+ * the directory.
+ */
 export async function restoreTimeline(
   timeline: Timeline,
   root: string,
@@ -130,9 +133,9 @@ export async function restoreTimeline(
     damagedObjects.push(...restore.damage.map(({ message }) => message));
     timeMs = Math.min(timeMs, restore.timeMs);
   }
-  // Retries are turned off again, because of what `--restore-if-empty` does next: it checks that the previous server
-  // has written nothing new to the bucket. During a bucket outage, that server cannot write even if it is alive. A
-  // check that kept retrying until the outage ended could therefore wrongly conclude that the server had stopped.
+  // From here on, requests must fail during a bucket outage instead of being retried. `--restore-if-empty` is about to
+  // check that the previous server has stopped, by looking for new uploads from it. Right after an outage, even a
+  // running server would have no new uploads, so a retried check could wrongly pass.
   bucket.isPatient = false;
   if (shards > 1) await noteShards(root, shards);
   if (request.atMs === undefined) await noteSource(root, restored);

@@ -1,5 +1,6 @@
-// Deletes the objects that are not needed to restore any time within the retention period. A base backup's manifest is
-// deleted before its parts, so an interrupted deletion never leaves an incomplete base backup that looks complete.
+// Deletes the objects in the backup bucket that are no longer needed to restore any time within the retention period. A
+// full backup's manifest is deleted before its data, so an interrupted deletion never leaves an incomplete backup that
+// looks complete.
 import { type Base, type ShardHistory, sortable } from "./history.js";
 import { claimPath, overlap, silenceMs, type Timeline } from "./timelines.js";
 
@@ -17,8 +18,8 @@ export async function completeBases(history: ShardHistory): Promise<Base[]> {
 }
 
 /**
- * Deletes a shard's expired objects. It keeps the newest complete base backup from before the retention period, and
- * everything after it. Parts left by an unfinished upload are deleted a day after that upload began.
+ * Deletes a shard's expired objects from the bucket. It keeps the newest complete full backup from before the retention
+ * period, and everything after it. Parts left by an unfinished upload are deleted a day after that upload began.
  */
 export async function pruneShard(history: ShardHistory, nowMs: number, retentionMs: number): Promise<void> {
   const { bucket } = history;
@@ -37,10 +38,14 @@ export async function pruneShard(history: ShardHistory, nowMs: number, retention
 }
 
 /**
- * Deletes expired objects from earlier timelines, which hold the backups of clusters that this cluster has replaced.
- * `own` is this cluster's timeline. An earlier timeline is deleted entirely once every shard of `own` has a complete
- * base backup that is newer than the earlier timeline's last write and older than the retention period. Later timelines
- * are never touched, because this server may have been started by mistake on an outdated data directory.
+ * Deletes the expired backups of the clusters that this cluster has replaced. Each cluster writes to its own numbered
+ * part of the bucket, called a timeline, and `own` is ours.
+ *
+ * An earlier timeline is deleted entirely once it is no longer needed. That is the case when each of our shards has a
+ * full backup that was taken after that timeline's last write and before the retention period began.
+ *
+ * Later timelines are never touched, because this server may have been started by mistake on an outdated data
+ * directory.
  */
 export async function pruneEarlier(
   own: Timeline,
@@ -54,9 +59,9 @@ export async function pruneEarlier(
   const bases = await Promise.all(own.shards.map(completeBases));
   for (const other of others) {
     const replacesOther = ({ timeMs }: Base): boolean => other.writtenMs <= timeMs && timeMs <= startMs;
-    // A running server deletes its own expired objects, so the other timeline is pruned only if its server has stopped.
-    // If that server did not shut down cleanly, it counts as stopped once our timeline is `silenceMs` old and the other
-    // server has written nothing since our timeline began.
+    // Delete expired objects from another cluster's backup history (`other`) only if its server has stopped, because a
+    // running server does that itself. The server counts as stopped if it has written nothing since our own history
+    // began, and it either shut down cleanly or has been silent like this for `silenceMs`.
     const hasEnded = !overlap(own, other) && (other.isStopped || nowMs >= own.claim.createdMs + silenceMs);
     if (bases.every((ofShard) => ofShard.some(replacesOther))) await deleteTimeline(other);
     else if (hasEnded) for (const shard of other.shards) await pruneShard(shard, nowMs, retentionMs);

@@ -1,7 +1,7 @@
-// Checks that a restored or recovered data directory has all the changes that are in the continuous backup. Such a
-// directory records which cluster it came from (its source), and how much of that cluster's Raft log it contains. If
-// the bucket has later entries from that cluster, the server must not start a new backup history, because later
-// restores would use the new history and miss those entries.
+// Checks that a restored or recovered data directory is not missing any changes that are in the continuous backup. If
+// it is, the server must not start backing it up, because later restores would use that newer backup and lose those
+// changes. For this check, the directory records which cluster it came from (its source), and how much of that
+// cluster's Raft log it contains.
 import { join } from "node:path";
 import type { BackupOptions } from "../../config/backup-flags.js";
 import type { ServerOptions } from "../../config/options.js";
@@ -12,9 +12,10 @@ import { decodeLog } from "./history.js";
 import { readTimelines, type Timeline } from "./timelines.js";
 
 /**
- * Throws `BackupError` unless the bucket confirms that a recovered or restored data directory has all changes of the
- * cluster that it came from. Call it before the node accepts requests or lets other nodes join, because a joining node
- * does not know about the old cluster and cannot make this check.
+ * Checks that a recovered or restored data directory is not missing any of the old cluster's changes, by comparing it
+ * with the backup in the bucket. Throws `BackupError` if that cannot be confirmed. Call it before the node accepts
+ * requests or lets other nodes join, because a joining node does not know about the old cluster and cannot make this
+ * check.
  */
 export async function checkSourceAtStart(
   { dataDir, clock }: ServerOptions,
@@ -40,8 +41,8 @@ export async function checkSourceAtStart(
 }
 
 /**
- * Throws `HistoryDiffers` if this data directory came from an earlier cluster, and that cluster's backup has log
- * entries that the directory lacks.
+ * Throws `HistoryDiffers` if this data directory was restored or recovered from an earlier cluster, but lacks log
+ * entries that are in that cluster's continuous backup.
  */
 export async function assertContinuesSource(root: string, timelines: readonly Timeline[]): Promise<void> {
   const source = await readSource(root);

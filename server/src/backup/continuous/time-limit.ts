@@ -1,4 +1,4 @@
-// Puts a timeout on work that cannot be cancelled. Without it, the upload of a base backup could hang forever, and a
+// Puts a timeout on work that cannot be cancelled. Without it, the upload of a full backup could hang forever, and a
 // shard cannot free disk space during that upload.
 import type { Clock } from "@corvo/protocol";
 

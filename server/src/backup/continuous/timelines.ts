@@ -15,23 +15,24 @@ export interface Claim {
   shards: number;
   createdMs: number;
   /**
-   * Whether the server created this timeline by restoring the backup with `--restore-if-empty`. If so, it replaces the
-   * previous standalone server, which becomes read-only when it reads this record.
+   * Whether this server started by restoring the backup with `--restore-if-empty`. If so, it replaces the standalone
+   * server that wrote the backup. That server becomes read-only when it sees this record in the bucket.
    */
   isTakeover: boolean;
   /**
-   * True while a standalone server that started with an empty data directory is uploading its first base backups. That
-   * server has not accepted any requests yet, so if it dies, this timeline can be ignored without losing data.
+   * True while a standalone server that started with an empty data directory is uploading its first full backups. That
+   * server has not accepted any requests yet, so if it dies, its uploads can be ignored without losing data.
    */
   isStarting: boolean;
   /**
-   * Maps the number of each earlier timeline to the time of its last write, as of when this timeline was created.
-   * `overlap` uses these times to detect that an earlier server kept writing afterwards.
+   * Records when each earlier cluster had last written to the bucket, at the moment this record was created. The key is
+   * the number of that cluster's backup history. `overlap` uses these times to detect that a replaced cluster kept
+   * writing afterwards.
    */
   earlier: Record<number, number>;
   /**
-   * The cluster IDs of all earlier timelines, including deleted timelines. These clusters have been replaced, and may
-   * not start another timeline.
+   * The IDs of all clusters that backed up to this bucket earlier, even if their backups have since been deleted. These
+   * clusters have been replaced, and may not start a new backup here.
    */
   formerClusterIds: string[];
 }
@@ -40,16 +41,27 @@ export interface Claim {
 export interface Timeline {
   claim: Claim;
   shards: ShardHistory[];
-  /** Each shard's status, or undefined if it is missing or damaged. */
+  /**
+   * The backup progress that each shard last wrote to the bucket, or undefined if that record is missing or damaged.
+   */
   statuses: (Status | undefined)[];
-  /** When the timeline's server last wrote a status object, in Unix milliseconds by that server's clock. */
+  /**
+   * When the server that writes this backup last updated its status in the bucket, in Unix milliseconds by that
+   * server's clock.
+   */
   writtenMs: number;
   isStopped: boolean;
 }
 
-/** How often each shard's leader rewrites the shard's status object in the bucket. */
+/**
+ * How often each shard's leader writes its backup status to the bucket. The status says how far the backup reaches, and
+ * shows that the server is alive.
+ */
 export const statusIntervalMs = 15_000;
-/** A server is considered gone if its status objects in the bucket have not changed for this long. */
+/**
+ * A server rewrites its backup status in the bucket regularly. If it has not done so for this many milliseconds, it is
+ * assumed to have stopped.
+ */
 export const silenceMs = 60_000;
 
 const padded = (number: number): string => String(number).padStart(6, "0");
@@ -59,7 +71,10 @@ export const claimPath = (number: number): string => `timelines/${padded(number)
 export const historyOf = (bucket: Bucket, { number, clusterId }: Claim, shard: number): ShardHistory =>
   new ShardHistory(bucket, `${padded(number)}-${clusterId}`, shard);
 
-/** Lists the numbers of all timelines, in ascending order. The numbers are taken from the object names in `folders`. */
+/**
+ * A bucket holds one numbered backup history, called a timeline, for each cluster that has written to it. This function
+ * returns their numbers in ascending order, taken from the object names in `folders`.
+ */
 export async function timelineNumbers(bucket: Bucket, folders = ["status", "timelines"]): Promise<number[]> {
   const numbers = new Set<number>();
   for (const folder of folders)
@@ -77,16 +92,17 @@ export async function readTimeline(bucket: Bucket, number: number): Promise<Time
 }
 
 /**
- * Reads all timelines from the bucket, oldest first. Throws if a timeline has status objects but its `timelines/NUMBER`
- * record is missing, so that a damaged timeline is never silently overlooked.
+ * Reads the backup history (timeline) of every cluster that has written to the bucket, oldest first. Throws if a
+ * history's `timelines/NUMBER` record is missing, so that a damaged backup is never silently overlooked.
  */
 export async function readTimelines(bucket: Bucket): Promise<Timeline[]> {
   return Promise.all((await timelineNumbers(bucket)).map((number) => readTimeline(bucket, number)));
 }
 
 /**
- * Claims the next timeline number after those in `known`. Resolves to undefined if another cluster claimed that number
- * first. Throws `HistoryDiffers` if this cluster has already been replaced by a later timeline.
+ * Reserves the next timeline (a numbered part of the bucket that holds one cluster's backups) for this cluster.
+ * Resolves to undefined if another cluster reserved that number first. Throws `HistoryDiffers` if the bucket shows that
+ * another cluster has already replaced this one.
  */
 export async function claimNext(
   bucket: Bucket,
@@ -99,23 +115,27 @@ export async function claimNext(
   const number = (last?.number ?? 0) + 1;
   const earlier = Object.fromEntries(known.map(({ claim, writtenMs }) => [claim.number, writtenMs]));
   await bucket.putJson(claimPath(number), { ...own, number, earlier, formerClusterIds }, true);
-  // The record is read back to see which cluster got the timeline number. A failed conditional write does not prove
-  // that another cluster got it: another node of this cluster may have written first, or our own write may have been
-  // retried after a lost response.
+  // Read the record back to see which cluster has reserved this number for its backup history. Our cluster may own the
+  // number even if our conditional write failed: another of its nodes may have written first, or our write may have
+  // been retried after a lost response.
   const winner = await bucket.getJson<Claim>(claimPath(number));
   return winner.clusterId === own.clusterId ? winner : undefined;
 }
 
 /**
- * Reports whether the older of two timelines was still being written after the newer timeline began. Both compared
- * times come from the older timeline's server, so clock skew between the servers does not matter.
+ * Reports whether two clusters wrote to the bucket at the same time, which means that the older cluster kept writing
+ * after the newer one began its backup. The check compares only times from the older cluster's clock, so clock skew
+ * does not matter.
  */
 export function overlap(a: Timeline, b: Timeline): boolean {
   const [older, newer] = a.claim.number < b.claim.number ? [a, b] : [b, a];
   return a !== b && older.writtenMs > (newer.claim.earlier[older.claim.number] ?? 0);
 }
 
-/** Reports whether every shard has uploaded a base backup. Until then, nothing can be restored from the timeline. */
+/**
+ * Reports whether every shard has uploaded a full copy of its data (a base backup). Until then, this cluster's backup
+ * cannot be restored.
+ */
 export async function hasBases({ shards, statuses }: Timeline): Promise<boolean> {
   for (const [shard, history] of shards.entries())
     if (statuses[shard]?.base === undefined && (await history.bases()).length === 0) return false;
@@ -123,15 +143,15 @@ export async function hasBases({ shards, statuses }: Timeline): Promise<boolean>
 }
 
 /**
- * Reports whether the bucket holds a backup. That is the case if, in any timeline, every shard has a base backup, or
- * the server finished starting and so may have accepted writes.
+ * Reports whether the bucket holds a backup. A server's uploads do not count if it never finished starting and did not
+ * upload a full copy of every shard, because such a server cannot have accepted any writes.
  */
 export async function hasBackup(timelines: readonly Timeline[]): Promise<boolean> {
   for (const one of timelines) if (!one.claim.isStarting || (await hasBases(one))) return true;
   return false;
 }
 
-/** Returns the periods in which all shards can be restored. */
+/** Returns the time ranges in which a point-in-time restore is possible for every shard. */
 export async function periodsOf({ shards, statuses }: Timeline): Promise<Period[]> {
   let common: Period[] = [{ fromMs: 0, toMs: Infinity }];
   for (const [shard, history] of shards.entries()) {

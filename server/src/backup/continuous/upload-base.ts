@@ -1,5 +1,5 @@
-// Uploads a base backup, which is one shard's backup file split into several objects. The shard cannot reclaim disk
-// space during the upload, so the attempt is abandoned if any part keeps failing for a minute.
+// Uploads a full backup of one shard, split into several objects. The shard cannot reclaim disk space during the
+// upload, so the attempt is abandoned if one of those objects keeps failing to upload for a minute.
 import { randomBytes } from "node:crypto";
 import { openBackup } from "@corvo/storage";
 import type { Shard } from "../../shards/shard.js";
@@ -19,8 +19,8 @@ export async function uploadBase(
   let isComplete = false;
   try {
     let piece = await backup.next();
-    // The base backup's timestamp is the time at which its snapshot began, because the snapshot does not include
-    // entries that were applied while it was being written.
+    // The backup is stamped with the time at which its snapshot began, because it does not include log entries that
+    // were applied while the snapshot was being written.
     base.timeMs = Math.max(startMs, shard.snapshotter.cutLogTimeMs);
     while (piece !== undefined) {
       const buffer = Buffer.allocUnsafeSlow(objectBytes);
@@ -39,15 +39,16 @@ export async function uploadBase(
     isComplete = true;
   } finally {
     await backup.close();
-    // If this cleanup fails, the task that deletes expired objects removes the remaining parts after a day.
+    // Delete the parts of a failed upload. If that fails too, the periodic cleanup of the bucket removes them after a
+    // day.
     if (!isComplete) await discard(history, base).catch(() => {});
   }
   return { base, omitsRepairable: backup.omitsRepairable() };
 }
 
 /**
- * Deletes the objects of a failed upload. That includes the manifest, which may have been written even though the
- * response was lost.
+ * Deletes the files of a full backup whose upload has failed. That includes its manifest file, which may exist even
+ * though the request to write it failed.
  */
 async function discard(history: ShardHistory, base: Base): Promise<void> {
   await history.bucket.delete([history.manifestPath(base)]);

@@ -18,7 +18,7 @@ parentPort!.on("message", async ({ id, path, content, isPatient }: UploadRequest
   parentPort!.postMessage(response);
 });
 
-// This request warms up the client by loading its libraries and credentials. A failure is ignored here, because the
-// uploads will report the same error.
+// This request only warms up the storage client, by making it load its libraries and credentials. A failure is ignored
+// here, because the uploads will report the same error.
 await bucket.list("timelines").catch(() => {});
 parentPort!.postMessage("ready");

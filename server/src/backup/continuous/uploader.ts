@@ -1,6 +1,6 @@
 // Keeps one shard's continuous backup up to date. The shard's leader runs three independent tasks: uploading the Raft
-// log, uploading base backups (full copies of the shard), and deleting expired objects. A follower only reads the
-// backup's status object, to learn how much of its own log it must keep.
+// log, uploading base backups (full copies of the shard), and deleting expired files from the bucket. A follower only
+// checks how far the backup has got, so that it keeps the log entries that have not been uploaded yet.
 //
 // Entries are read back from the log on disk, so no request waits for the bucket and nothing piles up in memory. Only
 // committed entries are uploaded. They are the same on every node, so it does no harm if a former leader is still
@@ -38,19 +38,19 @@ interface Position {
   /** The log index and time up to which the Raft log has been uploaded, and the digest of the last uploaded entry. */
   uploaded: Moment & { digest?: string };
   /**
-   * The latest point that can be restored. It normally follows `uploaded`, but stays behind while the backup is waiting
-   * for a new base backup.
+   * The latest point that can be restored. It normally equals `uploaded`, but stays behind after a gap in the uploaded
+   * log, until a new full copy of the shard has been uploaded.
    */
   restorable: Moment;
   /**
-   * Set when a new base backup is needed, for example after a gap in the uploaded log. Nothing newer can be restored
-   * until a base backup with at least this log index has been uploaded.
+   * Set when a new full backup is needed, for example after a gap in the uploaded Raft log. Later changes cannot be
+   * restored until a full backup that reaches at least this log index has been uploaded.
    */
   needsBaseFrom?: number;
   base?: Base;
   /**
-   * How many damaged ranges the archive of finished jobs had when this node finished uploading the base backup `base`.
-   * It is undefined if the node found `base` in the bucket instead of uploading it.
+   * How many sections of the archive of finished jobs were known to be damaged when this node finished uploading the
+   * full backup `base`. It is undefined if the node found `base` in the bucket instead of uploading it.
    */
   damageAtBase?: number;
   /** The bytes of Raft log that have been uploaded since the newest base backup. */
@@ -77,17 +77,17 @@ export interface UploaderDeps {
  */
 const clockSkewMsMax = 60_000;
 /**
- * A base backup omits records that are damaged on the server's disk. Once they have been repaired, a new base backup is
- * uploaded, but not until the old one is this many milliseconds old. The delay keeps a failing disk from causing
- * constant uploads.
+ * A full backup leaves out records that are damaged on the server's disk, so a new one is uploaded after they have been
+ * repaired. It waits until the previous one is this many milliseconds old, so that a failing disk cannot cause constant
+ * uploads.
  */
 const damagedBaseMs = 600_000;
 
 export const upkeepPauses = { afterSuccessMs: 3_600_000, afterFailureMsMax: 600_000 };
 
 /**
- * Uploads one shard's Raft log and base backups while this node leads the shard, and tracks how far the backup is
- * behind.
+ * Uploads one shard's Raft log and periodic full backups while this node leads the shard, and tracks how far the
+ * uploads are behind.
  */
 export class Uploader {
   readonly log: Task;
@@ -96,16 +96,19 @@ export class Uploader {
   private position: Position | undefined;
   /** All changes that were applied before this time, in Unix milliseconds, can be restored from the backup. */
   private safeMs: number;
-  /** The monotonic time at which the leader next writes the status object, or at which a follower next reads it. */
+  /**
+   * The monotonic time at which the leader next writes its backup progress to the bucket, or at which a follower next
+   * reads that progress.
+   */
   private statusDueMs = 0;
   /**
-   * A follower uses this to notice that no leader is updating the backup. It holds the timestamp of the latest status
-   * object in the bucket, and the monotonic time at which the follower first saw that timestamp.
+   * Lets a follower notice that no leader is updating the backup. `writtenMs` is the time of the latest update that the
+   * leader has recorded in the bucket. `sinceMs` is the monotonic time at which the follower first saw that value.
    */
   private seen: { writtenMs?: number; sinceMs: number } | undefined;
   /**
-   * The sequence number of the engine's latest event at the previous upload. If it is unchanged, no events have
-   * occurred since then.
+   * The sequence number of the engine's latest event at the time of the previous upload. If no event has occurred since
+   * then, the shard may be idle, and the next upload can be postponed.
    */
   private lastEvent = -1;
   private readonly reader = new EntryReader();
@@ -143,7 +146,7 @@ export class Uploader {
     return this.position?.needsBaseFrom !== undefined;
   }
 
-  /** Whether the bucket is known to contain no base backup of this shard yet. */
+  /** Whether the bucket is known to contain no full backup (base backup) of this shard yet. */
   get needsFirstBase(): boolean {
     return this.needsBase && this.position?.base === undefined;
   }
@@ -217,13 +220,13 @@ export class Uploader {
   private async lead(): Promise<void> {
     const { shard, options } = this.deps;
     const position = await this.locate();
-    // Expired objects are deleted before uploading, because every upload fails if the bucket is full. The deletion is
-    // skipped while a required base backup is being uploaded, because the parts of a very slow upload could be mistaken
-    // for an abandoned upload and deleted.
+    // Delete expired files from the bucket first, because uploads fail if the bucket is full. Skip this while a
+    // required full backup is being uploaded. If that upload is very slow, the cleanup could mistake it for an
+    // abandoned one and delete its files.
     if (!this.needsBase || this.base.running === undefined) this.upkeep.poll();
     const { isStatusDue } = this;
-    // The upload must not be postponed if the shard's latest snapshot covers entries that have not been uploaded. The
-    // shard cannot delete those entries until they are uploaded, and a request to erase data may be waiting for that.
+    // Upload now if the shard is waiting to delete log entries, which is the case if its latest snapshot covers entries
+    // that have not been uploaded. Postponing the upload could hold up a request to erase data from the disk.
     const mayPostpone = !isStatusDue && (shard.snapshotter.latest?.index ?? 0) <= position.uploaded.index;
     await this.uploadLog(position, mayPostpone);
     if (isStatusDue) await this.writeStatus(position);
@@ -246,8 +249,8 @@ export class Uploader {
     if (this.position?.term === term) return this.position;
     const [status, bases] = await Promise.all([history.status().catch(ignoreDamage), history.bases()]);
     const base = bases.at(-1);
-    // Only log objects from the status object's log index onward are listed. Starting at the last base backup instead
-    // could mean listing a whole day's objects.
+    // To find the end of the uploaded log, list its files from the last position that the backup's status recorded.
+    // Starting from the last full backup instead could mean listing a whole day's files.
     const start = (status?.base && status) ?? base ?? { index: 0, timeMs: 0 };
     const log = await history.log(start.index);
     const end = endOfLog(start, log);
@@ -283,10 +286,10 @@ export class Uploader {
   private assertHasApplied(span: TermSpan): void {
     const { raft, replica, membership } = this.deps.shard;
     const own = raft.summaryThrough(replica.engine.appliedIndex);
-    // A node remembers only its recent Raft terms. If it has forgotten the term in `span`, it cannot compare its log
-    // with the backup. A cluster node passes the check in that case, because it forgets its terms whenever it copies
-    // the leader's data. A standalone server fails the check. It forgets a term only after hundreds of starts without
-    // an upload, which happens when a supervisor keeps restarting it after this very error.
+    // The comparison with the backup needs the Raft term in `span`, but a node remembers only its recent terms. In a
+    // cluster, a forgotten term is accepted, because a node forgets its terms whenever it copies the leader's data. On
+    // a standalone server, it counts as a mismatch. Otherwise a server that keeps failing this check and being
+    // restarted would eventually forget the term and pass.
     const isUnknown = own.hasForgotten(span) && !membership?.hasPeers;
     if (isUnknown || own.compare(span) !== "contains") throw new HistoryDiffers(span.lastIndex);
   }
@@ -307,8 +310,8 @@ export class Uploader {
   }
 
   /**
-   * Skips the log entries that have not been uploaded, continues from the last applied entry, and requests a new base
-   * backup to cover the gap. `reason` explains the gap in a logged warning.
+   * Gives up on the log entries that have not been uploaded, and continues from the last applied entry. This leaves a
+   * gap in the backup, so it also requests a new full copy of the shard. `reason` explains the gap in a logged warning.
    */
   private startOver(position: Position, reason?: string): void {
     const index = this.deps.shard.replica.engine.appliedIndex;
@@ -323,8 +326,8 @@ export class Uploader {
   }
 
   /**
-   * Uploads all applied entries that are not yet in the bucket. With `mayPostpone`, the final upload is left for a
-   * later call if it would contain only `TICK` commands that produced no events.
+   * Uploads all applied log entries that are not yet in the bucket. With `mayPostpone`, the last batch is left for a
+   * later call if its entries only advance the clock (`TICK` commands) and produced no events.
    */
   private async uploadLog(position: Position, mayPostpone: boolean): Promise<void> {
     const { shard, options } = this.deps;
@@ -365,12 +368,13 @@ export class Uploader {
   }
 
   /**
-   * Uploads one log object. If `untilMs` is given, the shard had applied no later entries by that time, so the backup
-   * is complete up to then.
+   * Uploads a run of Raft log entries as one object. Pass `untilMs` if the shard had applied no later entries by that
+   * time. The backup then counts as complete up to that time.
    */
   private async put(position: Position, content: LogContent, untilMs?: number): Promise<void> {
-    // The time in the object's name is taken from its log entries and not from the clock. Otherwise a deposed leader
-    // that has not noticed yet would claim that its outdated log is complete up to the current time.
+    // A restore uses the time in the uploaded object's name to tell how far the backup reaches. That time comes from
+    // the log entries and not from the clock. Otherwise a leader that has been replaced without noticing would mark its
+    // outdated log as complete up to now.
     const timed = content.entries.findLast(hasCommands);
     const timeMs = timed ? this.reader.read(timed.data).logTimeMs : 0;
     const last = content.entries.at(-1)!;
@@ -398,8 +402,8 @@ export class Uploader {
     const { clock } = this.deps;
     const status: Status = { ...restorable, span, base, logBytes, isStopped, writtenMs: clock.nowMs() };
     await history.bucket.putJson(history.statusPath, status);
-    // The next status write is delayed only if `base` is still the newest base backup. If another finished uploading
-    // during this write, the status must be rewritten at once to include it.
+    // If a new full backup finished uploading while we wrote the status, the status is already outdated and must be
+    // written again at once. Otherwise the next write can wait for the usual interval.
     if (base === this.position?.base) this.statusDueMs = clock.monotonicMs() + statusIntervalMs;
   }
 
@@ -418,8 +422,8 @@ export class Uploader {
     this.reach(position, position.uploaded);
     this.statusDueMs = 0;
     shard.log.info("uploaded a base for the continuous backup", { log_index: base.index, objects: base.parts });
-    // `onBase` updates the time of the last successful backup. It is skipped if this base backup omits damaged records
-    // that may still be repaired. Backup files follow the same rule.
+    // Update the time of the last successful backup. A backup does not count as successful if it skipped damaged
+    // records that may still be repaired.
     if (!omitsRepairable) await this.deps.onBase();
   }
 

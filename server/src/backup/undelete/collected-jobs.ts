@@ -39,8 +39,8 @@ interface UndeleteSummary {
     lastDeletedMs: number;
   }[];
   /**
-   * One entry for each kind of note about the outcomes, with a sample text, the number of jobs that have such a note,
-   * and the first job's ID.
+   * The notes that explain what happened to individual jobs, grouped by kind. Each entry has a sample note, the number
+   * of jobs with that kind of note, and the first such job's ID.
    */
   notes: { note: string; jobs: number; jobId: string }[];
 }
@@ -66,8 +66,8 @@ export class CollectedJobs {
   }
 
   /**
-   * Adds a job, along with a provisional result of undeleting it. That result assumes that the backup's copy of the job
-   * may be outdated, in which case an unfinished job is restored in the state `held`.
+   * Adds a job, along with the state that it is expected to have after the undelete. For now we assume that the
+   * backup's copy may be outdated, so an unfinished job is expected to be `held` for an operator to review.
    */
   add(job: OfferedJob, shard: number): void {
     const { seq, namespace, queue, endedMs, deletedMs } = job;
@@ -80,7 +80,7 @@ export class CollectedJobs {
     this.sql("REPLACE INTO jobs VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)").run(...row, JSON.stringify(notes));
   }
 
-  /** Removes a job and its copy. Returns false if there is no such job. */
+  /** Removes a job and its saved data from the jobs to recover. Returns false if there is no such job. */
   remove(seq: number): boolean {
     this.sql("DELETE FROM copies WHERE seq = ?").run(seq);
     return this.sql("DELETE FROM jobs WHERE seq = ?").run(seq).changes > 0;

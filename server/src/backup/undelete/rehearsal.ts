@@ -1,6 +1,6 @@
-// Performs a dry run of an undelete against the local engine that has replayed the backup, instead of against the live
-// server. The dry run produces the preview. It also means that a job copy which breaks an engine invariant crashes the
-// CLI command, and not the server.
+// Previews an undelete (the recovery of deleted jobs from a backup) by running it inside the CLI process, on the state
+// that was loaded from the backup. This also protects the live server: if a recovered job would crash the engine, it
+// crashes the CLI command first.
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { Engine } from "@corvo/engine";
@@ -11,7 +11,10 @@ import { defaultNamespace } from "../../auth/principal.js";
 import type { Outcome } from "./collected-jobs.js";
 import type { ScratchArchive } from "./scratch-archive.js";
 
-/** Sends encoded copies of jobs to the `UndeleteJobs` method, which restores them in the given namespace. */
+/**
+ * A function that restores deleted jobs in the given namespace, by sending their encoded copies from the backup to the
+ * `UndeleteJobs` method.
+ */
 export type SendCopies = (
   namespace: string,
   copies: Uint8Array[],
@@ -26,8 +29,8 @@ export function rehearsal(engine: Engine, archive: ScratchArchive, nowMs: number
     const command = { verb: Verb.UNDELETE, flags: 0, namespace, principal: "", requestHash: undefined, body };
     const facts = await finishedFacts(archive, engine.lookupsOfUndelete(body));
     const outcome = apply(engine, finishedCommand(command, undefined, facts), nowMs);
-    // `OVERLOADED` means that the engine is still freeing the jobs of a cleared queue, a few with each log entry.
-    // Returning `handled: 0` makes the caller send the copies again, until the engine has finished.
+    // `OVERLOADED` means that the engine is still deleting the jobs of a cleared queue, which it does a few at a time
+    // with each log entry. Returning `handled: 0` makes the caller retry until that has finished.
     if (isRefusal(outcome) && outcome.reason === "OVERLOADED") return { handled: 0, jobs: [], knownIndex };
     if (isRefusal(outcome)) throw new Error(`The rehearsal has failed. ${outcome.message}`);
     const response = fromBinary(UndeleteJobsResponseSchema, outcome);

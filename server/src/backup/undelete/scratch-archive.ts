@@ -1,5 +1,5 @@
-// A temporary archive of finished jobs, for the engine that replays a backup during an undelete. Unlike the real
-// archive, it can list its records synchronously. That is needed because a deleted queue's jobs must be copied while
+// A temporary store for finished jobs, used while a backup is replayed to recover deleted jobs. Unlike the server's own
+// archive of finished jobs, it can list its records synchronously. That is needed to copy a deleted queue's jobs while
 // the log entry that deletes them is being applied.
 
 import type { ArchivePlace } from "@corvo/engine";
@@ -17,15 +17,19 @@ function recordOf({ key, seq, bytes }: Row): ArchivedRecord {
   return { seq, bytes, place, isValue: false };
 }
 
-/** Stores archived jobs and their large values in a temporary SQLite table, keyed by their position in the archive. */
+/**
+ * Stores finished jobs and their large fields, such as payloads, in a temporary SQLite table. Each row is keyed by its
+ * position in the server's archive of finished jobs.
+ */
 export class ScratchArchive {
   private readonly job = new ArchivedJobReader();
   private readonly insert: Statement;
   private readonly select: Statement<[number], Row>;
 
   /**
-   * Creates an empty `archive` table, replacing any previous table. A row holds either a job or a large value, and
-   * `queue` is null for values. Indexes are created only when they are first needed.
+   * Creates an empty `archive` table, replacing any previous table. A row holds either a finished job or a large field
+   * that is stored separately, such as a payload. `queue` is null in rows of the second kind. Indexes are created only
+   * when they are first needed.
    */
   constructor(private readonly db: Database) {
     db.exec("DROP TABLE IF EXISTS archive; CREATE TABLE archive(key INTEGER PRIMARY KEY, seq, queue, bytes)");

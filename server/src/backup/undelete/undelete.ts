@@ -1,6 +1,7 @@
-// Implements the undelete command. It loads a backup into an engine inside the CLI process, and collects copies of the
-// selected jobs. It then discards the jobs that the live server still has, and sends the rest to the server. The local
-// engine runs no timers and makes no requests, and the live server needs neither memory nor disk space for the backup.
+// Implements `corvo undelete`, which brings back deleted jobs from a backup. The CLI loads the backup in its own
+// process, so the live server needs neither memory nor disk space for it. The CLI then picks the selected jobs that the
+// server no longer has, and sends them to the server. The loaded backup is only read: it runs no timers and makes no
+// requests.
 
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -50,12 +51,15 @@ export interface UndeleteSelection {
   ids: readonly string[];
   states: readonly string[];
   /**
-   * Selects the jobs that were deleted during this period. If it is not set, the undelete selects the jobs that existed
-   * at one point in time instead. The backup's copies of those jobs then count as outdated, because the jobs may have
-   * changed after that point.
+   * Selects the jobs that were deleted during this period. If it is not set, the jobs that existed at one point in time
+   * are selected instead. Those jobs may have changed after that point, so their copies in the backup are treated as
+   * outdated.
    */
   deleted?: { sinceMs: number; untilMs: number };
-  /** If `deleted` is not set, selects the jobs that existed at this time. It applies only to a continuous backup. */
+  /**
+   * Selects the jobs that existed at this time. It is used only with a continuous backup, and only if `deleted` is not
+   * set.
+   */
   atMs?: number;
   /** The ID of the cluster that wrote the backup. It defaults to the live server's cluster ID. */
   clusterId?: string;
@@ -73,8 +77,8 @@ interface ReadOptions {
 }
 
 /**
- * How long to wait for the continuous backup to catch up with the live server. An idle shard, whose log has only `TICK`
- * commands, may upload them only once per `statusIntervalMs`.
+ * How long to wait for the continuous backup to catch up with the live server. The wait must exceed `statusIntervalMs`,
+ * because an idle shard may upload its log only that often.
  */
 const uploadWaitMs = 2 * statusIntervalMs;
 
@@ -83,14 +87,15 @@ const uploadWaitMs = 2 * statusIntervalMs;
  * restores them to the live server.
  */
 export class Undelete {
-  /** The chosen jobs. Until `send` has run, their outcomes are only a preview. */
+  /**
+   * The deleted jobs that were selected for restoring. Until `send` has run, the outcome stored with each job is only a
+   * prediction.
+   */
   readonly jobs: CollectedJobs;
   readonly warnings = new Set<string>();
   /** Whether the backup lacks the live server's latest changes. If so, recently deleted jobs may not be found. */
   isBehind = false;
-  /**
-   * The number of jobs that the server no longer has, but that were skipped because their retention period has expired.
-   */
+  /** The number of deleted jobs that were not recovered, because their retention period has already expired. */
   expired = 0;
   /** The number of chosen jobs that the server still has, or that an earlier undelete has brought back. */
   present = 0;
@@ -134,7 +139,10 @@ export class Undelete {
     this.jobs = new CollectedJobs(db);
   }
 
-  /** Brings the jobs back. If this fails halfway, a new undelete continues with the rest. */
+  /**
+   * Restores the deleted jobs on the live server. If this fails halfway, running the undelete again restores the
+   * remaining jobs.
+   */
   async send(onProgress: (share: number) => void): Promise<void> {
     const onSent = progressOf(this.jobs.count, onProgress);
     for (const namespace of this.knownIndexes.keys())
@@ -238,8 +246,8 @@ export class Undelete {
   }
 
   /**
-   * Returns the log index of the base backup from which the replay must start in order to see all deletions since
-   * `sinceMs`.
+   * Returns the log index of the full backup from which the Raft log must be replayed in order to see all deletions
+   * since `sinceMs`.
    */
   private async baseBefore(history: ShardHistory, sinceMs: number, claim: Timeline["claim"]) {
     const bases = await history.bases();
@@ -254,7 +262,8 @@ export class Undelete {
   private async readShard(base: BackupFile, shard: number, shards: number, replay?: BackupContent["replay"]) {
     const { selection, live, signal } = this.options;
     const archive = new ScratchArchive(this.db);
-    // This discards any jobs that an earlier, failed attempt collected from another base backup of this shard.
+    // An earlier attempt to read this shard from a different backup may have failed partway. Discard the jobs that it
+    // collected.
     this.jobs.removeShard(shard);
     let isCollecting = selection.deleted !== undefined;
     const collector: JobCollector = {

@@ -15,9 +15,9 @@ export function streamPortPaths(probePaths: ReadonlySet<string>): Set<string> {
 }
 
 /**
- * Opens the extra ports for codeQ's gRPC streams, and returns them keyed by their names in log messages. They share the
- * connection limit of the `main` port. If another process already uses a port, this function skips it if it is a
- * default port, and throws if it was configured explicitly.
+ * Opens the extra ports for codeQ's gRPC streams, and returns them by name, such as `worker_stream`. They share the
+ * connection limit of the `main` port. A default port that is already in use is skipped, but an explicitly configured
+ * port that is in use causes an error.
  */
 export async function openStreamPorts(deps: CodeqDeps, main: Port): Promise<Map<string, Port>> {
   const { workerStream, producerStream } = deps.options.codeq;

@@ -18,8 +18,9 @@ const busyMax = 256;
 /** The maximum total size of the events that one stream processes at the same time. */
 const busyBytesMax = 4 * 1024 * 1024;
 /**
- * The maximum number of `Ready` events (requests for tasks) that may be waiting on one stream. They do not count
- * towards `busyMax`, because they could otherwise stop the server from reading the worker's results.
+ * The maximum number of `Ready` events (requests for tasks) that may be waiting on one stream. They are counted
+ * separately from other events (`busyMax`), so that waiting requests cannot stop the server from reading the worker's
+ * results.
  */
 const waitingMax = 10_000;
 /**
@@ -101,8 +102,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
       );
     const { codeqMemory } = this.deps;
     const who = { principal: this.caller, peer: this.stream.peer };
-    // The task types listed in a `Ready` event are not counted here, because the resulting fetch reserves memory for
-    // them.
+    // A worker's request for tasks (`Ready`) lists task types. Their memory is not counted here, because the fetch that
+    // serves the request reserves it.
     const needed = memoryOfEvent(bytes.length, set === this.busy ? items : 0);
     const memory = set === this.busy ? codeqMemory.forEvent(who, needed) : codeqMemory.forClaim(who, needed);
     const size = set === this.busy ? bytes.length : 0;
@@ -147,7 +148,8 @@ export abstract class Session<Event extends DescMessage, Answer extends DescMess
     // the key is revoked. A stream with a codeQ token outlives the token, as it does in codeQ.
     const [watched, access] = caller.isOfCorvo ? [caller, this.access] : [caller.withoutExpiry(), undefined];
     this.leave = this.deps.guard.watch(watched, access, (why) => this.out.end(why));
-    // If the client disconnected during authentication, `onAbort` calls `leave` at once.
+    // Stop watching the API key when the client disconnects. If the client has already disconnected, `onAbort` runs the
+    // callback at once.
     this.stream.onAbort(this.leave);
     await this.send(response);
   }

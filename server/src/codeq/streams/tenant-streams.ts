@@ -39,7 +39,10 @@ export type Move = (caller: CodeqCaller) => Promise<BidiStream | undefined>;
 /** Creates the handler for a new codeQ stream in one particular shard. */
 export type OpenSession = (call: Call, out: MessageSink, move: Move) => BidiStream;
 
-/** Opens each stream in shard 0, and moves it to its tenant's shard once the caller is known. */
+/**
+ * Routes each codeQ stream to the shard that stores its tenant's data. The tenant is unknown until the caller has
+ * authenticated, so every stream starts in shard 0 and is then handed over.
+ */
 export class TenantStreams implements BidiHandler {
   readonly kind = "bidi";
   private readonly sessions: readonly OpenSession[];

@@ -170,10 +170,9 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   /**
-   * Sends claimed tasks to the worker. If the client is reading slowly, this method waits before it writes the tasks to
-   * the send buffer, as long as there is memory to hold them. If the stream ends during that wait, the tasks are put
-   * back in their queues at once. Tasks in the send buffer cannot be put back, because the worker may have received
-   * them.
+   * Sends claimed tasks to the worker. If the worker is reading slowly, the tasks are held back until the send buffer
+   * has room, memory permitting. That way they can be requeued at once if the stream ends. Tasks that are already in
+   * the send buffer cannot be requeued, because the worker may have received them.
    */
   private async deliver(jobs: JobBrief[], asBatch: boolean, call: Call): Promise<undefined> {
     const bytes = memoryOfEvent(
@@ -200,9 +199,9 @@ class WorkerSession extends Session<typeof WorkerEventSchema, typeof ServerEvent
   }
 
   /**
-   * Handles a batch of task results. Successful results are acknowledged together in one Raft command, and all other
-   * results are handled individually. If a task has several results in the batch, and an earlier result must be handled
-   * individually, its later results are too, so that their order is kept.
+   * Handles a batch of task results. Successful results are acknowledged together in one Raft command, and the others
+   * are handled individually. Once one of a task's results needs individual handling, that task's later results get it
+   * too, so that they stay in order.
    */
   private async results(results: readonly Result[], call: Call): Promise<Acknowledged[]> {
     const others = new Set<string>();

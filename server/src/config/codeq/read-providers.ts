@@ -5,8 +5,8 @@ import type { CodeqSettings, ProviderSettings } from "./settings.js";
 export type Providers = Pick<CodeqSettings, "producer" | "worker">;
 
 /**
- * Returns the settings for verifying the tokens of producers and of workers. Each provider is read from a pair of codeQ
- * settings, such as `producerAuthProvider` and `producerAuthConfig`. The second setting can be an object or JSON text.
+ * Returns the settings for verifying the tokens of producers and of workers. Each of the two is configured by a pair of
+ * codeQ settings, such as `producerAuthProvider` and `producerAuthConfig`, where the config is an object or JSON text.
  * If the pair is not set, codeQ's JWKS settings are used.
  */
 export function readProviders(value: (name: string) => unknown, clockSkewMs: number, notices: string[]): Providers {

@@ -76,7 +76,10 @@ export interface CodeqSettings {
 
 const unlimited: BucketSettings = { requestsPerMinute: 0, burstSize: 0 };
 
-/** These are codeQ's defaults, except that there are no token providers and the streams are closed. */
+/**
+ * These are codeQ's defaults, except that no token providers are configured and the gRPC streaming ports are turned
+ * off.
+ */
 export const codeqDefaults: CodeqSettings = {
   producer: undefined,
   worker: undefined,

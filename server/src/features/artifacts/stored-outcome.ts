@@ -1,15 +1,18 @@
-// Reads the outcome that a codeQ worker has stored with a finished job, including its artifacts. Both Corvo's API and
-// the codeQ-compatible API use this.
+// Reads what a codeQ worker reported when it finished a job, such as an error message and artifacts (output files).
+// Both Corvo's API and the codeQ-compatible API use this.
 
 import { type JobRecord, JobState } from "@corvo/engine";
 import { checkJson, limits } from "@corvo/protocol";
 import { StoredJson } from "./stored-json.js";
 
-/** What a codeQ worker has reported in addition to a job's result. It is stored in the checkpoint's field `codeq`. */
+/**
+ * What a codeQ worker has reported in addition to a job's result. It is stored in the job's checkpoint (a JSON document
+ * saved with the job), under the key `codeq`.
+ */
 export interface Outcome {
   /**
-   * Set if the worker reported the task as failed, in which case Corvo cancels the job. This field is still present
-   * after the job is retried, so it is ignored unless the job is currently cancelled.
+   * Set if a codeQ worker reported this job as failed. Corvo represents such a failure by cancelling the job. A retry
+   * does not clear this field, so it counts only while the job is in the cancelled state.
    */
   status?: "FAILED";
   /**
@@ -19,8 +22,8 @@ export interface Outcome {
   result?: string;
   error?: string;
   /**
-   * The artifacts of a job that failed or was imported from codeQ. When a worker completes a job in Corvo, the
-   * artifacts are stored in the job's own `artifacts` field instead.
+   * The output files that a codeQ worker reported. They are stored here only if the job failed or was imported from
+   * codeQ. For a job that was completed in Corvo, they are in the job's own `artifacts` field.
    */
   artifacts?: StoredArtifact[];
 }
@@ -65,8 +68,8 @@ export function outcomeOf({ state, checkpoint }: Pick<JobRecord, "state" | "chec
 }
 
 /**
- * Returns a finished job's artifacts. They come from the job's `artifacts` field if it is set, and otherwise from the
- * job's checkpoint.
+ * Returns the artifacts (attached files) that a codeQ worker sent with a finished job's result. They come from the
+ * job's `artifacts` field if it is set, and otherwise from the job's checkpoint.
  */
 export function artifactsOf(job: Pick<JobRecord, "state" | "checkpoint" | "artifacts">): StoredArtifact[] {
   const { state, checkpoint, artifacts } = job;

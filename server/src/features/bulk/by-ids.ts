@@ -47,8 +47,8 @@ interface ParsedId {
 const archived = new ArchivedJobReader();
 
 /**
- * Returns the jobs with these IDs. A job that the caller may not see through `reads` counts as unknown. The promise
- * rejects if the caller disconnects.
+ * Selects the jobs with these IDs for a bulk action. A job that the caller may not see is treated as not found. The
+ * promise rejects if the caller disconnects.
  */
 export async function chosenByIds(
   call: Call,
@@ -66,8 +66,8 @@ export async function chosenByIds(
 }
 
 /**
- * Parses job IDs. `asked` is the number of distinct IDs, and `named` lists the IDs that could belong to a job, oldest
- * first.
+ * Parses job IDs. In the result, `asked` is the number of distinct IDs, and `named` lists the well-formed IDs, oldest
+ * first. Their jobs may or may not exist.
  */
 function* readIds(
   reads: Reads,

@@ -1,6 +1,6 @@
-// Applies a bulk action to a block of jobs by writing commands of limited size to the Raft log. Finished jobs are
-// stored on disk in the archive, which the engine cannot read, so the commands include those jobs' records. If a job
-// changes while its record is being read, the engine reports this, and the job is sent again in another command.
+// Applies a bulk action to a group of jobs by writing commands of limited size to the Raft log. The engine (the
+// replicated state machine) cannot read finished jobs, which are stored on disk, so the commands include copies of
+// those jobs. If a copy is outdated by the time its command is applied, the job is sent again in another command.
 
 import type { BulkTaskRecord } from "@corvo/engine";
 import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
@@ -13,18 +13,21 @@ import type { Caller } from "../../rpc/context.js";
 import type { Log } from "../../util/log.js";
 import { toRpcError } from "../../util/messages.js";
 
-/** The maximum size of one command, including the records of finished jobs. */
+/**
+ * The maximum size of one Raft command of a bulk action, in bytes. It includes the records of any finished jobs that
+ * the command carries.
+ */
 const chunkBytesMax = 2 * 1024 * 1024;
 /**
- * Once this many bytes of job records have been read from the archive, they are sent to the log before more are read.
+ * Once a bulk action has read this many bytes of finished jobs from disk, it submits those jobs in a Raft command
+ * before reading more.
  */
 const readBytesMax = 1024 * 1024;
 /** The maximum number of bytes that one of a job's dependencies adds to a command, including its queue name. */
 const dependencyBytes = 320;
 /**
- * A bulk action gives up on the remaining jobs after this many rounds in which no job got an outcome. That happens if
- * every job changes while its record is being read from disk. Large commands do not cause it, because the engine
- * handles at least one job of every command.
+ * A bulk action gives up on the remaining jobs after this many attempts that made no progress. An attempt makes no
+ * progress only if every job in it changes while its record is being read from disk.
  */
 const triesMax = 8;
 
@@ -40,7 +43,7 @@ export interface BulkWork {
   more: string | boolean;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;
-  /** The positions in `seqs` of the jobs that have no outcome yet. */
+  /** The jobs that the bulk action has not handled yet, as indexes into `seqs`. */
   places: number[];
   /**
    * The serial number of the background task that runs this bulk action, or 0 if the action runs synchronously while
@@ -64,17 +67,17 @@ export interface BulkWork {
    */
   caller: Caller & { client?: string };
   /**
-   * The request ID and hash that make a synchronous bulk request safe to retry. Each Raft command is identified by this
-   * ID plus a consecutive number. A retry therefore receives the stored outcomes of the commands that already ran, and
-   * then continues with the remaining jobs.
+   * The request ID and hash that make a synchronous bulk request safe to retry. The request runs as a series of Raft
+   * commands, each identified by this ID and its position in the series. On a retry, the commands that already ran
+   * return their stored results, and only the rest are executed.
    */
   request?: { id: string; hash: Uint8Array };
 }
 
 /**
  * Applies a bulk action to the jobs in `work`, and returns each job's outcome by its index in `work.seqs`. Throws if
- * the engine rejects a whole command. To save time, the caller can call `itemsOf` in advance and pass the result as
- * `prepared`. If a job has changed since then, its item is built again.
+ * the engine rejects a whole command. To save time, you can load the jobs' records in advance with `itemsOf` and pass
+ * them as `prepared`. A job that has changed since then is loaded again.
  */
 export async function runChunk(
   replica: ChunkLog,
@@ -171,14 +174,14 @@ export async function itemsOf(
 }
 
 /**
- * Maps sequence numbers to the records of finished jobs. If the action runs the job again, `dependencies` lists the
- * jobs that it depends on, which must be looked up too.
+ * Maps each finished job's sequence number to its record. For a bulk action that runs jobs again, `dependencies` lists
+ * the jobs that each one depends on, which must be looked up too.
  */
 type Records = Map<number, FinishedJob & { dependencies: readonly number[] }>;
 
 /**
- * Reads job records from the archive until their total size reaches `readBytesMax`. `isAll` is true if the limit was
- * not reached. In that case, any job that is missing from `records` has no readable record.
+ * Reads the records of finished jobs from disk, and stops when their total size reaches `readBytesMax`. `isAll` is true
+ * if it did not have to stop early. A job that is then missing from `records` has no readable record.
  */
 async function readRecordsUpToLimit(
   { engine }: ChunkLog,
@@ -204,9 +207,9 @@ async function readRecordsUpToLimit(
 }
 
 /**
- * Writes one bulk command to the Raft log, and returns each job's index and outcome. `number` is the command's position
- * within the client's request. If the client is retrying and a command with this number has already run, the engine
- * returns that earlier command's outcomes, which may be for different jobs.
+ * Writes one command of a bulk action to the Raft log, and returns each job's index and outcome. `number` counts the
+ * commands of the client's request, so that a retry does not run any of them twice. If the command with this number has
+ * already run, its stored outcomes are returned, and they may be for other jobs than `items`.
  */
 async function send(
   replica: ChunkLog,

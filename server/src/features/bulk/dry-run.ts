@@ -9,8 +9,8 @@ import { principalOf } from "../../auth/principal.js";
 import type { Chosen } from "./by-ids.js";
 
 /**
- * Whether one of these bulk actions applies to a job that is on hold depends on the reason for the hold, and not only
- * on the job's state.
+ * The bulk actions for which a dry run must look at why a job is on hold. The job's state alone does not tell whether
+ * one of these actions would affect it.
  */
 export const actionsOnHolds: readonly string[] = ["cancel", "hold", "approve", "reject"];
 

@@ -6,15 +6,20 @@ import type { Selection } from "@corvo/view";
 
 /** How long a preview is kept. */
 export const previewMs = 15 * 60_000;
-/** The maximum number of jobs in all previews together. Each job takes about 16 bytes. */
+/**
+ * The maximum total number of jobs that the stored previews of bulk actions may list. Each job takes about 16 bytes.
+ */
 const jobsMax = 4_000_000;
 const previewsMax = 100;
 
-/** The jobs that a preview has found. */
+/** The jobs that matched when a bulk action was previewed. */
 export interface Previewed extends Selection {
-  /** The newest fencing token at the time of the search. */
+  /**
+   * The newest fencing token that had been issued when the preview was made. A job with a higher token has been fetched
+   * since then.
+   */
   lastFence: number;
-  /** The filter, as the audit log shows it. */
+  /** A description of the search filter that selected the jobs, for the audit log. */
   filter?: string;
 }
 
@@ -29,7 +34,8 @@ interface Preview {
 }
 
 /**
- * Stores previews by their tokens until they expire. They are only in this node's memory, so a restart removes them.
+ * Stores the list of jobs that each preview of a bulk action matched, under a random token, until it expires. The lists
+ * are only in this node's memory, so a restart removes them.
  */
 export class Previews {
   private readonly held = new Map<string, Preview>();

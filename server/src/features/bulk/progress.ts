@@ -14,7 +14,7 @@ export interface Progress {
   task: BulkTaskRecord;
 }
 
-/** Yields a task's progress at most ten times a second, until the task has ended. */
+/** Yields the progress of a background bulk action at most ten times a second, until the action has ended. */
 export async function* progressOf(
   clock: Clock,
   reads: Reads,

@@ -16,9 +16,15 @@ import type { FinishedJobs } from "@corvo/replica";
 import type { Log } from "../../util/log.js";
 import { type BulkWork, type ChunkLog, type Item, itemsOf, runChunk } from "./chunks.js";
 
-/** The delay after a step that has failed or made no progress. */
+/**
+ * A background bulk action waits this many milliseconds before trying again, after a step has failed or made no
+ * progress.
+ */
 const retryDelayMs = 500;
-/** A task that is spread over a period (`spreadMs`) pauses for this long whenever it is ahead of its schedule. */
+/**
+ * A bulk action can be slowed down so that it takes a given time (`spreadMs`). It then pauses for this long whenever it
+ * is ahead of schedule.
+ */
 const spreadStepMs = 1000;
 
 /**
@@ -109,7 +115,7 @@ export class BulkRunner {
     }
   }
 
-  /** Processes the task's next block of jobs, and meanwhile starts reading the records for the block after it. */
+  /** Applies a bulk action to its next group of jobs. Meanwhile, it starts reading the following group from disk. */
   private async step(task: BulkTaskRecord, ahead: Ahead | undefined): Promise<Ahead | undefined> {
     const block = task.nextBlock;
     failpoint("bulk-block-before");
@@ -126,14 +132,17 @@ export class BulkRunner {
     }
     const items = itemsOf(this.replica, this.archive, this.workOf(task, block + 1));
     items.catch(() => {
-      // The next step awaits these items and reports the error.
+      // The error is ignored here, because the next call of `step` awaits this promise and reports it.
     });
     await done;
     failpoint("bulk-block-after");
     return { block: block + 1, items };
   }
 
-  /** Processes up to `jobs` more jobs of a task that is spread over a period (`spreadMs`). */
+  /**
+   * Processes the next jobs, at most `jobs` of them, of a bulk operation that is paced to run evenly over `spreadMs`
+   * milliseconds.
+   */
   private async spreadStep(task: BulkTaskRecord, jobs: number): Promise<void> {
     const work = this.workOf(task, task.nextBlock);
     work.places.length = Math.min(work.places.length, jobs);

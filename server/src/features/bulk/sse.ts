@@ -16,7 +16,10 @@ export function progressTask(path: string): string | undefined {
   return /^\/api\/v1\/bulk\/([0-9a-z_]{1,64})\/progress$/.exec(path)?.[1];
 }
 
-/** Sends the progress of a bulk operation as server-sent events. For a finished task, sends one event. */
+/**
+ * Sends the progress of a background bulk operation as server-sent events. If the operation has already finished, only
+ * one event is sent.
+ */
 export function serveBulkProgress(
   context: Pick<RpcDeps, "replica" | "clock">,
   id: string,

@@ -68,8 +68,9 @@ async function whenWorkersIdle(deps: Clocked): Promise<void> {
 }
 
 /**
- * Reports whether workers are running jobs or are about to receive some. Normally, available jobs count only if a fetch
- * is waiting on their queue. With `mayPoll`, they count in any queue, because a worker may be about to fetch.
+ * Reports whether workers are running jobs or are about to receive some. A job counts as about to be received if it is
+ * ready to run and a fetch is waiting on its queue. With `mayPoll`, any job that is ready counts, because a worker may
+ * be about to fetch it.
  */
 function isBusy(deps: Clocked, mayPoll: boolean): boolean {
   const { engine, waiters, pending } = deps.replica;

@@ -8,8 +8,8 @@ interface Alarm {
   atMs: number;
   run(): void;
   /**
-   * Cancels the real timer that replaces this alarm when the clock jumps to the real time. It is undefined until
-   * `catchUp` is called.
+   * When the clock jumps from the past to the real time (`catchUp`), each pending alarm becomes a real timer. This
+   * function cancels that timer, and is undefined before the jump.
    */
   cancel?(): void;
 }

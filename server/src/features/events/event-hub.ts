@@ -76,8 +76,9 @@ const sliceMs = 1;
  */
 const pauseFactor = 7;
 /**
- * While the event loop's utilization is above `busyShare`, the hub pauses for this multiple of the time that it spent
- * on subscribers. It then uses at most a sixteenth of the event loop's time.
+ * While the event loop's utilization is above `busyShare`, sending events is throttled more strongly: each millisecond
+ * of sending is followed by a pause of this many milliseconds. Sending then takes at most a sixteenth of the event
+ * loop's time.
  */
 const busyPauseFactor = 15;
 const busyShare = 0.7;
@@ -107,8 +108,8 @@ export class EventHub {
   private readonly quiet: IdleSubscribers<Reader>;
   private next = 0;
   /**
-   * The estimated milliseconds that the event loop will still need to send data that is waiting in socket buffers. This
-   * time is added to the hub's cost when the hub's next pause is calculated.
+   * An estimate of how many milliseconds the event loop will need to send the data that is still in socket buffers.
+   * Event delivery limits its CPU use by pausing in proportion to its work, and this time counts as part of that work.
    */
   private owedMs = 0;
   private msPerByte = msPerByteFirst;
@@ -133,8 +134,8 @@ export class EventHub {
     private readonly events: EventLog,
     readonly clock: Clock,
     /**
-     * The clock that measures how long serving subscribers takes, and times the pauses in between. It follows real time
-     * even if `clock` is stopped.
+     * The clock that is used to limit the time spent on subscribers. Unlike `clock`, which can be stopped, it always
+     * follows real time.
      */
     private readonly workClock = systemClock,
   ) {
@@ -148,7 +149,7 @@ export class EventHub {
     if (this.entryListeners.size > 0) for (const run of this.entryListeners) run();
   }
 
-  /** Whether every subscriber that is reading has been sent all events. */
+  /** Whether all events have been sent, except to subscribers that are not currently accepting data. */
   get isIdle(): boolean {
     return !this.planned;
   }
@@ -306,8 +307,8 @@ export class EventHub {
       // that fall behind repeatedly all skip to the same position, so that they can share the same encoded events.
       const to = reader.fellBehind ? Math.max(this.mergePoint() - 1, events.firstSeq - 1) : events.firstSeq - 1;
       reader.fellBehind = true;
-      // Report the gap, and send the following events in this same call. Otherwise those events could be discarded too
-      // before the subscriber is served again.
+      // Tell the subscriber which events it has missed, and send it the next events right away. If we waited for its
+      // next turn, those events could be discarded too.
       this.gap(reader, to);
     }
     const block = this.blockAt(reader.position + 1, reader.sink.form);
@@ -325,9 +326,9 @@ export class EventHub {
   }
 
   /**
-   * Returns the sequence number to which subscribers skip when they keep falling behind. They all get the same number,
-   * so that they can share the same encoded events. The number is chosen three quarters of the way from the oldest
-   * stored event to the newest, and stays fixed until that event is about to be discarded.
+   * Returns the event to which a subscriber skips if it keeps falling behind. All such subscribers get the same
+   * sequence number, so that they can share the same encoded events. The event is three quarters of the way from the
+   * oldest stored event to the newest, and a new one is chosen only when it is about to be discarded.
    */
   private mergePoint(): number {
     const { firstSeq, lastSeq } = this.events;
@@ -356,15 +357,15 @@ export class EventHub {
     reader.lastSeenMs = this.clock.monotonicMs();
     this.counters.sentBytes += bytes.length;
     reader.sink.write(bytes);
-    // Bytes that the operating system has not accepted yet will take event loop time later, so add that estimated time
-    // to the hub's cost.
+    // Bytes that are still buffered will cost event loop time when they are written to the socket later. We estimate
+    // that time and add it to the time spent on subscribers, which determines how long the hub pauses.
     this.owedMs += Math.min(bytes.length, reader.sink.unsent?.() ?? 0) * this.msPerByte;
   }
 
   /**
-   * Returns the block that contains the event `seq`, and creates the block if needed. Full blocks start at multiples of
-   * `blockEvents`, so that slow subscribers can share them. The newest events do not fill a block yet, and get a
-   * smaller block in each turn of the event loop.
+   * Returns the block (a cached run of encoded events) that contains the event `seq`, and creates it if needed. Blocks
+   * normally start at multiples of `blockEvents`, so that subscribers who are catching up can share them. The newest
+   * events, which do not fill such a block yet, go into a smaller block.
    */
   private blockAt(seq: number, form: EventForm): EventBlock {
     const { events } = this;

@@ -119,8 +119,8 @@ export function eventViewOf(principal: Principal | undefined): EventView | undef
     key: JSON.stringify([principal.namespace, identity.queueScope]),
     sees: (queue) => (queue === "" ? !strict : mayKnowQueue(principal, queue)),
     shown: (queue) => ownName(principal, queue),
-    // On a sharded server, an admin who filters by another namespace's queue, such as `acme::mail`, gets an error. The
-    // same filter works on a server with one shard, so a silently empty stream would be misleading.
+    // On a sharded server, a stream cannot include the events of another namespace. An admin who filters by such a
+    // queue, for example `acme::mail`, gets an error instead of a stream that silently stays empty.
     checkName: principal.ownsServerSettings ? (queue) => fullName(principal, queue) : undefined,
   };
 }

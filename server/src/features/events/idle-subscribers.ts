@@ -9,8 +9,8 @@ export interface QuietReader {
 }
 
 /**
- * Holds the subscribers that filter by queue and have received all their events. Each new event is looked up once by
- * its queue, and wakes only the subscribers of that queue.
+ * Holds the event subscribers that filter by queue and have no events left to receive. They are indexed by queue, so
+ * that a new event wakes only the subscribers of its own queue.
  */
 export class IdleSubscribers<R extends QuietReader> {
   /** The sequence number of the last event that has been checked for these subscribers. */
@@ -25,8 +25,8 @@ export class IdleSubscribers<R extends QuietReader> {
   }
 
   /**
-   * Adds a subscriber that has seen the events up to `after`. Unless it is the first subscriber, `after` must be at
-   * least `inspectedSeq`.
+   * Adds a subscriber that has seen all events up to the sequence number `after`. If there are other subscribers, the
+   * new one must not be behind them: `after` must be at least `inspectedSeq`.
    */
   add(reader: R, after: number): void {
     if (this.all.size === 0) this.inspectedSeq = after;
@@ -48,8 +48,8 @@ export class IdleSubscribers<R extends QuietReader> {
   }
 
   /**
-   * Checks the new events, which takes about 40 ns per event. If an event belongs to a subscriber's queue, that
-   * subscriber is removed from this set and passed to `wake`.
+   * Wakes the idle subscribers whose queues have new events: each of them is removed from this set and passed to
+   * `wake`. The check takes about 40 ns per event.
    */
   inspect(wake: (reader: R, seen: number) => void): void {
     const { events } = this;

@@ -10,9 +10,9 @@ const keepaliveText = ":keepalive\n\n";
 const keepaliveChunk = Buffer.from(`${keepaliveText.length.toString(16)}\r\n${keepaliveText}\r\n`);
 
 /**
- * Serves an HTTP request as a stream of server-sent events from the hub. Over HTTP/1.1, each event is sent in its own
- * chunk, because Corvo 0.3 clients lose events that are split. `seen` is the last Raft log index that this node has
- * applied. It is sent in a response header, and the stream includes all events up to that index.
+ * Responds to an HTTP request with a stream of server-sent events. Over HTTP/1.1, each event is sent in its own chunk,
+ * because Corvo 0.3 clients lose an event that spans two chunks. `seen` is the last Raft log index that this node has
+ * applied, which is reported in a response header.
  */
 export function serveEvents(
   hub: EventHub,
@@ -50,15 +50,15 @@ export function serveEvents(
     ...(http1 ? ["Connection", "keep-alive"] : []),
   ]);
   outgoing.flushHeaders();
-  // `framed` is false for HTTP/2 and HTTP/1.0, which have no chunked encoding. The events are then sent without their
-  // chunk framing.
+  // Events are encoded in advance as HTTP/1.1 chunks. HTTP/2 and HTTP/1.0 have no chunked encoding, so for them
+  // `framed` is false, and the chunk framing is stripped before sending.
   const framed = http1 && outgoing.chunkedEncoding;
   if (framed) outgoing.chunkedEncoding = false;
   const taken = (): void => subscription.resume();
   const sink: EventSink = {
     form: "sse",
-    // Accept more events only after the previous write has left the buffer. Sending buffered data takes event loop time
-    // that `EventHub` cannot measure, and so cannot limit.
+    // Accept more events only after the previous write has been flushed. `EventHub` limits the time spent on
+    // subscribers, but it cannot measure the time that Node.js spends later on sending buffered data.
     ready: () => !(outgoing.writableLength > 0),
     unsent: () => outgoing.writableLength || 0,
     write: (bytes) => void outgoing.write(framed ? bytes : withoutChunks(bytes), taken),

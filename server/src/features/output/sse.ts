@@ -1,7 +1,8 @@
-// Serves a job's output as server-sent events. The node that receives the request serves it from its own replica
-// instead of forwarding it, so an open stream survives a change of leader. The node first catches up with the leader,
-// because it might not know a newly created job or API key yet. It would then return an error, and a browser never
-// reconnects after an error.
+// Serves a job's output as server-sent events. Any node serves the stream from its own replica instead of forwarding
+// it, so an open stream survives a change of leader.
+//
+// The node first catches up with the leader. Otherwise it could reject a newly created job or API key as unknown, and a
+// browser never reconnects after an error response.
 
 import { once } from "node:events";
 import type { ServerResponse } from "node:http";
@@ -30,7 +31,10 @@ import { noLeader, type OutputQuery, OutputReader } from "./follow.js";
 
 const catchUpMsMax = 2000;
 
-/** Serves the output streams of all shards, and tracks the open ones so that a shutdown can interrupt them. */
+/**
+ * Streams job output to clients as server-sent events, for all shards. It tracks the open streams so that a shutdown
+ * can interrupt them.
+ */
 export class OutputStreams {
   private readonly open = new Set<() => void>();
   private readonly rounds: ReadRounds[];

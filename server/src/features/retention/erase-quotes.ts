@@ -15,8 +15,8 @@ import type { Shard } from "../../shards/shard.js";
 export type ShardDeps = RpcDeps & { readonly shard: Shard };
 
 /**
- * Removes the job data that events, webhook deliveries and audit records still hold for jobs that no longer exist in
- * the shard `own`. Throws if a command is rejected.
+ * Removes leftover data of deleted jobs from events, webhook deliveries and audit records. It covers the jobs of the
+ * shard `own`, and throws if one of its Raft commands is rejected.
  */
 export async function eraseQuotes(own: ShardDeps, all: readonly ShardDeps[]): Promise<void> {
   const { replica } = own;
@@ -24,9 +24,9 @@ export async function eraseQuotes(own: ShardDeps, all: readonly ShardDeps[]): Pr
   const jobSeqs: bigint[] = [];
   for (const [seq, createdMs] of replica.engine.quotedJobs())
     if (replica.serving && (await isGone([own], formatJobId(createdMs, seq)))) jobSeqs.push(BigInt(seq));
-  // Read the audit records that quote job data (they are stored in shard 0) before submitting the command below. When
-  // that command returns, this shard has applied every change that preceded those records. If the shard then cannot
-  // find a job, the job was really deleted, and is not just too new.
+  // The order matters here, so that a very new job is not mistaken for a deleted one. We first read the audit records
+  // that contain job data from shard 0, and then submit a command to this shard. Once that command returns, this shard
+  // has applied every change that preceded those records, so a job that it cannot find was really deleted.
   const { engine } = all[0].replica;
   const notes = engine.auditedJobNotes();
   await submit(replica, { jobSeqs, firstEventSeq });

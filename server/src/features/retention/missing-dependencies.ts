@@ -11,8 +11,8 @@ import { isGone } from "./erase-quotes.js";
 const checkIntervalMs = 10_000;
 
 /**
- * Starts the regular check for dependencies that no longer exist. Each check covers only one page of dependencies, to
- * limit the reads from the archive.
+ * Starts a periodic check for jobs that wait for a dependency which no longer exists, and fails those jobs. Each run
+ * checks only one page of dependencies, to limit disk reads.
  */
 export function watchMissingDependencies(deps: RpcDeps): { close(): void } {
   const { replica, clock } = deps;

@@ -39,7 +39,7 @@ function expiredJobs({ options, shards }: RetentionDeps, replica: Replica): Purg
   return { retention: { ...retention, shardMaxBytes } };
 }
 
-/** Returns a purge that deletes the expired jobs, and also the expired batches and chains. */
+/** Builds the request to delete everything whose retention period has passed: jobs, job batches and job chains. */
 export function everythingExpired(deps: RetentionDeps, replica: Replica): Purge {
   const forgetBeforeMs = Math.max(0, Math.floor(deps.nowMs() - deletionSettings(deps).retention));
   return { ...expiredJobs(deps, replica), forgetBeforeMs };
@@ -48,8 +48,8 @@ export function everythingExpired(deps: RetentionDeps, replica: Replica): Purge 
 /** Deletes one shard's expired finished jobs while this node is the shard's leader. */
 export class Retention {
   /**
-   * The monotonic time at which expired batches and chains are next deleted. Finding them requires reading all batches
-   * and chains, so it is not done on every check.
+   * When to next delete expired job batches and job chains, in monotonic time. This happens less often than deleting
+   * expired jobs, because it requires reading all batches and chains.
    */
   private nextFullPurgeMs = 0;
 

@@ -25,8 +25,8 @@ export interface SearchDeps extends RpcDeps {
   /** The search index of the shard. It is undefined if search is turned off. */
   readonly view: View | undefined;
   /**
-   * Returns the names under which a caller's usage is counted when a server-wide limit is shared fairly between
-   * clients.
+   * Returns the keys, such as the caller's namespace and credential, under which a caller's usage counts towards limits
+   * that all clients share.
    */
   readonly clientNames: ClientNames;
 }
@@ -98,8 +98,8 @@ export function refusal(cause: unknown): unknown {
 }
 
 /**
- * Limits a search to the queues that the caller may see. Call it after any wait, because queues can be created
- * meanwhile.
+ * Limits a search to the queues that the caller may see. Call this after your last `await`, so that newly created
+ * queues are included.
  */
 export function within(deps: SearchDeps, call: Call): { onlyQueues?: string[] } {
   const onlyQueues = readsOf(deps, call).fullQueueNames();
@@ -107,9 +107,9 @@ export function within(deps: SearchDeps, call: Call): { onlyQueues?: string[] } 
 }
 
 /**
- * Throws if the filter's queue name contains `*` and no queue has that name, because the filter would silently match
- * nothing. REST callers get a warning instead, since Corvo 0.3 accepts such a filter. Call this after any `await`,
- * because the queue may have been created in the meantime.
+ * Catches the mistake of using `*` as a wildcard in a filter's queue name, which would silently match nothing. Throws
+ * unless a queue has exactly that name. REST callers get a warning instead, since Corvo 0.3 accepts such a filter. Call
+ * this after the caller's last `await`, so that it sees newly created queues.
  */
 export function checkQueueIsNoPattern(deps: SearchDeps, call: Call, { queue }: JobFilter, field: string): void {
   if (!queue?.includes("*")) return;

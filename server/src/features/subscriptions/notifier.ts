@@ -54,8 +54,8 @@ export class ReadyNotifier {
   /** The queues that have new jobs and whose subscribers have not been notified yet. */
   private readonly queuesWithNewJobs = new Set<string>();
   /**
-   * The queues whose delayed notifications can now be sent, by subscription ID. They move here from `late` when the
-   * subscriber's minimum interval has passed.
+   * Maps a subscription ID to the queues about which the subscriber can now be notified. These notifications were
+   * postponed earlier, because the subscriber had been notified too recently.
    */
   private readonly due = new Map<string, Set<string>>();
   private notifying = false;
@@ -89,8 +89,8 @@ export class ReadyNotifier {
     this.notifying = true;
     const turn = new Turn();
     while (this.queuesWithNewJobs.size + this.due.size > 0 && !this.stopped) {
-      // Copy the list of queues first, and reload the subscriptions afterwards. The reload then includes everyone who
-      // subscribed before these queues got their jobs.
+      // Take the list of queues before reloading the subscriptions. In the opposite order, we could miss someone who
+      // subscribed during the reload, just before one of these queues got a job.
       const queues = [...this.queuesWithNewJobs];
       const due = [...this.due];
       this.queuesWithNewJobs.clear();
@@ -126,8 +126,9 @@ export class ReadyNotifier {
   }
 
   /**
-   * Sends a subscriber's delayed notifications. The subscriber is notified about the first queue that still has jobs,
-   * and the other queues wait for another minimum interval. Does nothing if the subscription no longer exists.
+   * Sends the notifications that were held back by a subscriber's minimum interval between notifications. Only the
+   * first queue that still has jobs is announced now, and the others wait for another interval. Does nothing if the
+   * subscription no longer exists.
    */
   private async notifyDelayed(id: string, queues: Set<string>, turn: Turn): Promise<void> {
     const one = this.byId.get(id);
@@ -136,7 +137,10 @@ export class ReadyNotifier {
     await turn.end();
   }
 
-  /** Reports whether the API key behind a subscription may still subscribe, and has access to this queue. */
+  /**
+   * Reports whether a subscriber may be notified about this queue. The API key that created the subscription must still
+   * have permission to subscribe, and must have access to the queue.
+   */
   private mayKnow({ keyHash }: Subscriber, queue: string): boolean {
     if (keyHash === undefined) return true;
     const { guard } = this.deps;
@@ -153,8 +157,8 @@ export class ReadyNotifier {
   }
 
   /**
-   * Reloads the subscriptions from the engine. If the previous reload was too recent, it waits instead of skipping the
-   * reload, because a new subscriber would otherwise miss the pending notifications.
+   * Reloads the subscriptions from the engine. Reloads are rate limited, so this may have to wait. Skipping the reload
+   * instead would make a new subscriber miss the pending notifications.
    */
   private async read(turn: Turn): Promise<void> {
     const { clock } = this.deps;

@@ -1,5 +1,5 @@
-// Creates, renews and deletes subscriptions. Each one is a JSON document in the replicated state, and expires unless it
-// is renewed.
+// Creates, renews and deletes subscriptions, through which workers ask to be notified of new jobs. Each subscription is
+// a JSON document in the replicated state, and expires unless it is renewed.
 
 import { randomUUID } from "node:crypto";
 import type { DocumentRecord } from "@corvo/engine";
@@ -9,7 +9,7 @@ import { readsOf } from "../../rpc/context.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import { putDocument } from "../../rpc/put-document.js";
 
-/** The names of all documents that contain subscriptions start with this prefix. */
+/** Each subscription is stored in the replicated state as a JSON document whose name starts with this prefix. */
 export const subscriptionPrefix = "subscription/";
 
 /** Describes where and how a worker wants to be notified of new jobs. */
@@ -124,9 +124,9 @@ export function tenantPrefix(queue: string): string {
 }
 
 /**
- * Returns a subscription's expiry time in Unix milliseconds. A subscription normally expires no later than the caller's
- * credential. However, a short-lived credential never reduces the lifetime below `ttlSecondsDefault`, because codeQ
- * workers renew subscriptions at fixed intervals and get a new token only after the old token has expired.
+ * Returns a subscription's expiry time in Unix milliseconds. A subscription normally ends when the caller's credential
+ * expires, but it is never cut to less than `ttlSecondsDefault`. Otherwise a codeQ worker, which renews at fixed
+ * intervals, would lose its subscription whenever it renewed with a token that was about to expire.
  */
 function expiryOf(nowMs: number, ttlSeconds: number, who: Principal | undefined): number {
   const after = (seconds: number): number => Math.ceil(nowMs / 1000 + seconds) * 1000;

@@ -27,7 +27,7 @@ export interface DelivererOptions {
   engine: Pick<Engine, "lastDeliverySerial" | "webhookDelivery" | "webhookPending" | "webhooks" | "webhooksVersion">;
   /** Reports whether this node is the leader, which is the only node that delivers. */
   serving: () => boolean;
-  /** Submits a command with the outcomes of deliveries to the log. */
+  /** Writes a command to the Raft log that records the outcomes of webhook deliveries. */
   propose: (body: Uint8Array) => void;
   post: (url: string, headers: Record<string, string>, body: Buffer) => Promise<PostResult>;
   /**
@@ -68,8 +68,9 @@ const settleMax = 256;
 const backoffMsMax = 300_000;
 
 /**
- * The pending deliveries to one endpoint. Each webhook normally has one `Receiver`. Job callbacks are the exception:
- * all callbacks of a namespace are stored under one webhook, which has a `Receiver` for each destination host.
+ * The pending deliveries to one endpoint. Each webhook normally has one `Receiver`. Callbacks to the URLs of individual
+ * jobs are the exception: they share one internal webhook per namespace, which has a `Receiver` for each destination
+ * host.
  */
 interface Receiver {
   key: string;
@@ -114,8 +115,8 @@ export class WebhookDeliverer {
   private readonly hooks = new Map<number, WebhookRecord>();
   private readonly receivers = new Map<string, Receiver>();
   /**
-   * The receivers that may have a delivery ready to start, by namespace. Tracking them avoids scanning all the
-   * receivers that are only waiting for a retry.
+   * The endpoints that may have a delivery ready to send, by namespace. Tracking them avoids scanning all the endpoints
+   * that are only waiting for a retry.
    */
   private readonly due = new Map<string, Set<Receiver>>();
   private version = -1;
@@ -137,7 +138,9 @@ export class WebhookDeliverer {
     this.inFlight = new SharedLimit(o.inFlightMax);
   }
 
-  /** Call this after each applied log entry. */
+  /**
+   * Schedules a check for webhook deliveries to send, if there may be any. Call this after each applied Raft log entry.
+   */
   wake(): void {
     if (!this.planned && this.mayHaveWork()) this.plan();
   }

@@ -13,9 +13,9 @@ export type Lookup = (
 ) => void;
 
 /**
- * Returns a DNS lookup function for webhook hosts. Names with a dot are resolved by querying DNS directly. Other names
- * go to the operating system's resolver, one at a time. With `allowPrivate`, all names go to that resolver, because
- * they may be in `/etc/hosts` or need a search domain.
+ * Returns a DNS lookup function for webhook hosts. It queries DNS directly, because slow lookups could block the few
+ * threads of the operating system's resolver. That resolver is still used, one lookup at a time, for names without a
+ * dot, and for all names if `allowPrivate` is set. Such names may be in `/etc/hosts` or need a search domain.
  */
 export function tenantsLookup(allowPrivate: boolean, timeoutMs: number, system: Lookup = getaddrinfo): Lookup {
   let last: Promise<unknown> = Promise.resolve();

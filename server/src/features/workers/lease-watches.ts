@@ -34,8 +34,9 @@ export class LeaseWatches {
   ) {}
 
   /**
-   * Waits for a worker's lease revision to differ from `known`, and then calls `respond` once with the current
-   * revision. The wait also ends after `waitMs` milliseconds, or when the returned function is called.
+   * Waits until a worker loses a lease on a job. Each loss changes the worker's revision number, and `known` is the
+   * last revision that the worker has seen. The wait also ends after `waitMs` milliseconds, or when the returned
+   * function is called. In every case, `respond` is called once with the current revision.
    */
   watch(namespace: string, id: string, known: number, waitMs: number, respond: (revision: number) => void): () => void {
     const key = keyOf(namespace, id);

@@ -31,18 +31,21 @@ interface Entry extends KnownQueueSet {
   chargedBytes: number;
 }
 
-/** The memory limit for all queue sets together. One namespace can use half of it. */
+/**
+ * The memory limit for all cached queue sets (the lists of queues that workers fetch from). One namespace can use half
+ * of it.
+ */
 const allBytesMax = 256 * 1024 * 1024;
 /**
- * Each cached queue set counts as at least this many bytes against the memory limit. The minimum caps the number of
- * cached sets, which matters because each new job must be matched against them.
+ * Each cached list of queues counts as at least this many bytes against the memory limit. This caps the number of
+ * cached lists, which matters because each new job must be matched against them.
  */
 const setBytes = 64 * 1024;
 const queueBytes = 128;
 
 /** Caches queue sets by a hash of their content, and evicts the least recently used ones when memory is short. */
 export class QueueSets {
-  /** The least recently used set comes first. */
+  /** The cached queue sets, ordered from least to most recently used. */
   private readonly entries = new Map<string, Entry>();
   private readonly memory: SharedLimit;
 
@@ -54,8 +57,8 @@ export class QueueSets {
   }
 
   /**
-   * Returns the cached queue set with the same content as `set`, and adds it to the cache if necessary. Throws if the
-   * caller may not use one of the set's queue patterns.
+   * Adds `set`, the queue names and patterns that a worker fetches from, to the cache unless an equal set is already
+   * there. Returns the cached set. Throws if the caller may not use one of the patterns.
    */
   add(caller: Caller, set: QueueSetSpec): KnownQueueSet {
     const text = JSON.stringify(set);
@@ -90,8 +93,8 @@ export class QueueSets {
   }
 
   /**
-   * Stores a queue set as the most recently used entry. If memory is short, it evicts sets that have no waiting fetch.
-   * Returns false if the set still does not fit.
+   * Caches a worker's list of queues as the most recently used entry. If memory is short, it evicts lists on which no
+   * fetch is waiting. Returns false if the list still does not fit.
    */
   private keep(key: string, entry: Entry): boolean {
     this.remove(key, entry);

@@ -20,8 +20,8 @@ interface WaitingFetch {
 const noQueues: readonly string[] = [""];
 
 /**
- * Withholds jobs from workers that an operator has told to be quiet or to stop. When a worker gets a new command, this
- * class also ends the worker's waiting fetches.
+ * Withholds jobs from workers that an operator has told to stop fetching ("quiet") or to exit ("stop"). When a worker
+ * gets a new command, this class also ends the worker's waiting fetches.
  */
 export class WorkerCommands {
   private readonly waiting = new Set<WaitingFetch>();
@@ -40,9 +40,9 @@ export class WorkerCommands {
   }
 
   /**
-   * Applies an operator's quiet or stop command to a worker's fetch. Returns the fetch command to write to the Raft
-   * log, and the queues that the fetch may wait on. A worker that must not take jobs gets the placeholder list
-   * `noQueues`. The exception is a retry of a fetch that already ran, which still gets its original response.
+   * Keeps a worker from fetching jobs if an operator has told it to pause or stop. Returns the fetch command to write
+   * to the Raft log, and the queues that the fetch may wait on. For such a worker, the queues are the placeholder list
+   * `noQueues`. A retry of a fetch that already ran is left unchanged, so that it still gets its original response.
    */
   allowed(command: Command, queues: readonly string[], id: string): { command: Command; queues: readonly string[] } {
     if (this.of(command.namespace ?? "", queues, id) === "") return { command, queues };
@@ -55,9 +55,9 @@ export class WorkerCommands {
   }
 
   /**
-   * Reports whether the worker has been told to stop fetching, or to resume, since `allowed` returned the queues
-   * `given`. This check is needed because `changed` only ends waiting fetches, and misses a fetch whose command is
-   * being written to the Raft log at that moment.
+   * Reports whether an operator has paused, stopped or resumed the worker since its fetch was checked. `given` is the
+   * queue list that `allowed` returned at that check. This second check is needed because an operator's command
+   * interrupts only waiting fetches, and misses a fetch that is being written to the Raft log.
    */
   isOutdated(command: Command, queues: readonly string[], id: string, given: readonly string[]): boolean {
     return (this.of(command.namespace ?? "", queues, id) !== "") !== (given === noQueues);

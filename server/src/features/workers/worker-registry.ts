@@ -23,8 +23,8 @@ export interface ReportedWorker {
   /** The number of the worker's fetches that are waiting for a job. */
   waiting: number;
   /**
-   * The queue sets that the worker has fetched from, most recently used first. The references are weak, so that
-   * `QueueSets` can free a set when memory is short.
+   * The lists of queues that the worker has fetched from, most recently used first. The references are weak, so that
+   * the `QueueSets` cache can free a list when memory is short.
    */
   sets?: { selection: WeakRef<QueueSelection>; usedMs: number }[];
 }
@@ -75,8 +75,8 @@ export class WorkerRegistry {
    */
   waits(namespace: string, fetching: FetchingWorker): () => void {
     const worker = this.observeFetch(namespace, fetching);
-    // Drop the queue sets that have not been used recently. The worker may have been restarted under the same ID with
-    // different handlers.
+    // Forget the queue lists that the worker has not fetched from recently. The worker may have been restarted under
+    // the same ID with different queues.
     worker.sets &&= worker.sets.filter(({ usedMs }) => usedMs > worker.lastSeenMs - forgetAfterMs);
     worker.waiting++;
     return () => {
@@ -173,7 +173,7 @@ export class WorkerRegistry {
   }
 }
 
-/** Returns the queue sets that a worker has fetched from. */
+/** Returns the lists of queue names and patterns that a worker has fetched from. */
 export function selectionsOf(worker: ReportedWorker | undefined): QueueSelection[] {
   return worker?.sets?.flatMap(({ selection }) => selection.deref() ?? []) ?? [];
 }

@@ -9,28 +9,28 @@ type Facts = Record<string, unknown>;
 
 export interface Condition {
   /**
-   * The message that is logged when the condition starts. It also identifies the kind of condition, so it contains no
-   * names or numbers.
+   * The message that is logged when the problem starts. It also serves as the key for this kind of problem, so it must
+   * not contain names or numbers.
    */
   starts: string;
   /** The message that is logged when the condition is over, at the level `info`. */
   ends: string;
   level: "warn" | "error";
   /**
-   * What the condition concerns, such as `{ node: "node-2" }`. Both log lines have these fields, and each subject is
-   * tracked separately.
+   * What the problem concerns, such as `{ node: "node-2" }`. These fields are logged when the problem starts and when
+   * it ends. The same problem is tracked separately for each subject.
    */
   subject?: Record<string, string>;
-  /** More fields for the line that reports the start, including a `hint` or a link to the `runbook`. */
+  /** Extra fields for the log line that reports the problem, including a `hint` or a link to the `runbook`. */
   facts: Facts;
-  /** Returns more fields for the line that reports the end. */
+  /** Returns extra fields for the log line that says the problem is over. */
   endFacts?: () => Facts;
   /**
    * How long the condition must hold continuously before it is logged. If this value changes while the condition holds,
    * the largest value applies. The default is 0.
    */
   delayMs?: number;
-  /** How long the condition had already lasted when it was noticed. The default is 0. */
+  /** How long the problem had already lasted when it was noticed. The default is 0. */
   ageMs?: number;
   /**
    * How long the condition must be absent before it counts as over. Use this for problems that show up as repeated
@@ -59,10 +59,13 @@ interface Tracked {
  * after it has been absent for this long.
  */
 const flappingMs = 60_000;
-/** The maximum number of subjects, such as queues, for which the same kind of condition is tracked at once. */
+/**
+ * The maximum number of problems of the same kind that are tracked at once. For example, a problem that affects
+ * thousands of queues is logged for only this many of them.
+ */
 const subjectsMax = 20;
 
-/** Tracks which conditions hold, and logs the start and the end of each one. */
+/** Tracks the node's current problems, such as low disk space, and logs when each one starts and ends. */
 export class ConditionLog {
   private readonly tracked = new Map<string, Tracked>();
   /**

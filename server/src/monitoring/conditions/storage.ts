@@ -102,8 +102,8 @@ export function* memory({ shards, options, namespaces }: Observed): Generator<Co
     const refusal = shards[shard].replica.rejectsNewWork(namespace);
     return refusal?.reason === "MEMORY_FULL" ? refusal.message : "";
   };
-  // When the disk is full, jobs are rejected for that reason first, so this check cannot tell whether memory is also
-  // full.
+  // While the disk is full, we cannot tell whether memory is still full too. This check looks at why new jobs are
+  // rejected, and a full disk is always reported first.
   const whyUnknown = () => (shards.some(({ isDiskFull }) => isDiskFull) ? "the disk is full" : undefined);
   const causes = shards.map(({ number }) => whyFull(number)).join("");
   if (causes !== "")
@@ -112,8 +112,8 @@ export function* memory({ shards, options, namespaces }: Observed): Generator<Co
       ends: "memory is available again; accepting new jobs",
       ...{ level: "warn", facts: facts(causes), whyUnknown },
     };
-  // A namespace may use at most as much memory as is still free. No namespace can reach that limit while less than half
-  // of the total memory is in use, so the check is skipped then.
+  // A namespace is full once it uses more memory than the server has left. That cannot happen while at least half of
+  // the memory is free, so we skip the check.
   if (2 * usedBytes <= options.memoryBytesMax) return;
   const names = namespaces.byShard();
   if (names.flat().length < 2) return;

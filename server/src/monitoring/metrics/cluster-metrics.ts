@@ -39,8 +39,8 @@ export function clusterMetrics(registry: Registry, membership: Membership, deps:
     "Number of nodes that this node has heard from in the last 2 seconds, including itself.",
     () => rows().filter(({ reachable }) => reachable).length,
   );
-  // This gauge is always 0 here. If a node's state diverges from the cluster's, the node stops serving the normal
-  // metrics and reports only this gauge, with the value 1.
+  // A running node always reports 0 for this gauge. The value 1 means that the node's data conflicts with the leader's.
+  // Such a node does not run this code, and serves a separate metrics page with only this gauge.
   gauge(divergedGauge.name, divergedGauge.help, () => 0);
   gauge(damagedGauge.name, damagedGauge.help, () =>
     Number(rows().some(({ self, role }) => self && role === "Rejoining")),

@@ -24,8 +24,8 @@ export function flowMetrics(registry: Registry, replicas: readonly MeasuredRepli
   const registers = [registry];
 
   /**
-   * Returns a `collect` callback that resets a metric and calls `add` for each limit. `add` must increment the metric
-   * instead of setting it, because many limits can share the label `_other`.
+   * Returns a Prometheus `collect` callback that resets a metric and calls `add` for each concurrency or rate limit.
+   * `add` must increment the metric instead of setting it, because many limits can share the label `_other`.
    */
   const byLimit = (add: (metric: Gauge | Counter, limit: string, values: LimitMetrics) => void) =>
     function (this: Gauge | Counter): void {

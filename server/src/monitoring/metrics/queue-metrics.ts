@@ -1,9 +1,9 @@
-// Produces the metrics of queues and workers. A server can have 100,000 of each, and every queue that is reported by
-// name has about 60 series. This file therefore writes the Prometheus text format itself, which is much faster than
-// prom-client, and regularly yields to the event loop.
+// Produces the metrics of queues and workers. A server can have 100,000 of each, and one queue can have about 60
+// series. This file therefore writes the Prometheus text format itself, which is much faster than prom-client, and
+// regularly yields to the event loop.
 //
-// Every node reports the same counts of stored jobs. A queue's other series come from its shard leader, because only
-// the leader counts events and knows the workers. Summing those series over all nodes counts everything once.
+// Every node reports the same counts of stored jobs. All other series of a queue are reported only by the leader of its
+// shard, so you can sum them over all nodes without counting anything twice.
 import {
   type Durations,
   jobSecondsBuckets,
@@ -29,11 +29,11 @@ export interface MeasuredShard {
 }
 
 /**
- * Limits the work of computing the metric `corvo_queue_demand`. To find out whether a waiting job with limits or a
- * group could start now, the engine simulates starting it, which takes a few microseconds. A scrape simulates at most
- * `perQueue` jobs per queue. After `perScrape` simulations in total, it simulates at most `afterwards` jobs for each
- * remaining queue. The reported demand can thus be too low, but it also counts running jobs, so it keeps rising as an
- * autoscaler adds workers.
+ * Limits the work of computing `corvo_queue_demand`, the metric that tells autoscalers how many jobs could be running.
+ * To find out whether a concurrency or rate limit would let a waiting job start, the engine simulates starting it,
+ * which takes a few microseconds. A scrape simulates at most `perQueue` jobs per queue, or at most `afterwards` once it
+ * has simulated `perScrape` jobs in total. The metric can thus be too low, but it includes running jobs, so it keeps
+ * rising as workers are added.
  */
 const simulatedMax = { perQueue: 1000, perScrape: 20_000, afterwards: 50 };
 

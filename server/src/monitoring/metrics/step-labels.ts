@@ -6,9 +6,9 @@ import { type StepGroup, waitKindName } from "@corvo/engine";
 
 export const stepLabelsMax = 40;
 /**
- * Each queue has at most `stepLabelsMax` values for the `step` label. If only one job is waiting at a step, the step's
- * name probably contains a unique ID. Such a step gets its own label value only while the queue uses fewer than this
- * many values.
+ * A step with only one waiting job probably has a unique ID in its name, and such names must not use up a queue's
+ * `stepLabelsMax` metric label values. These steps therefore get their own label value only while the queue uses fewer
+ * than this many values.
  */
 const singleJobLabelsMax = stepLabelsMax / 2;
 export const otherSteps = "_other";
@@ -22,8 +22,8 @@ export interface StepSeries {
 }
 
 /**
- * The step metrics of each queue. The key is an object that exists as long as the queue does, so a deleted queue's
- * entry is garbage-collected.
+ * For each queue, the metrics about jobs that are waiting at a workflow step. The key is an object that exists as long
+ * as the queue does, so a deleted queue's entry is garbage-collected.
  */
 const seriesOfQueues = new WeakMap<object, Map<string, StepSeries>>();
 

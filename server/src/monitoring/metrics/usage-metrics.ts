@@ -1,4 +1,4 @@
-// Registers the metrics of agent jobs and budgets. Their values are read when they are scraped.
+// Registers the metrics of AI agent jobs and their spending budgets. The values are read when the metrics are scraped.
 
 import type { BudgetRecord, Reads } from "@corvo/engine";
 import type { Clock } from "@corvo/protocol";
@@ -14,8 +14,8 @@ function labelsOf({ scope, target, namespace }: BudgetRecord): Record<string, st
 }
 
 /**
- * Registers the metrics of agent jobs and budgets. The counters start at 0, so they exclude events that were replayed
- * from the Raft log before this call.
+ * Registers the metrics of AI agent jobs and spending budgets. The counters include only what happens after this call,
+ * so replaying the Raft log at startup does not inflate them.
  */
 export function moneyMetrics(registry: Registry, engines: readonly Reads[], clock: Clock): void {
   const eventsOf = (type: Parameters<Reads["eventsOf"]>[0]): number => sumOver(engines, (one) => one.eventsOf(type));

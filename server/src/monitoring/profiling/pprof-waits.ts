@@ -37,7 +37,10 @@ export function goroutines(): PprofPage {
   };
 }
 
-/** Stands in for Go's block and mutex profiles. It lists what has delayed the event loop. */
+/**
+ * Builds a pprof profile that lists what has delayed the event loop. It is served in place of Go's block and mutex
+ * profiles, which do not exist in Node.js.
+ */
 export function waits(name: string, found: readonly Wait[]): PprofPage {
   return {
     text: `${name} profile since the start of the process\n${found.map(({ cause, count, seconds }) => `${count} times, ${seconds.toFixed(3)} s: ${cause}\n`).join("")}`,
