@@ -130,8 +130,8 @@ describe.each([
     expect(
       await failedStart(data, { "raft-bind": `127.0.0.1:${await freePort()}`, join: "http://127.0.0.1:9" }),
     ).toMatch(error);
-    const live = await serve(withoutSearch);
-    const { clusterId } = JSON.parse(readFileSync(join(data, "identity"), "utf8").split("\n")[0]);
+    // An undelete needs a server of the backup's own cluster.
+    const live = await serve({ ...withoutSearch, "admin-password": "p" }, newest().data);
     const commands = [
       `verify ${data}`,
       `verify ${data} --repair`,
@@ -140,14 +140,19 @@ describe.each([
       `restore ${bucket} --data-dir ${root}/new`,
       `verify ${backup}`,
       `verify ${bucket}`,
-      `undelete ${backup} --cluster-id ${clusterId} --queue mail --yes --server ${live.url}`,
+      `undelete ${backup} --queue mail --yes --server ${live.url} --api-key p`,
       // A list of the backups reads nothing that depends on the engine level.
       ...(make === withLaterLevel
         ? []
-        : [`backup list ${bucket}`, `undelete ${bucket} --queue mail --since 1h --yes --server ${live.url}`]),
+        : [
+            `backup list ${bucket}`,
+            `undelete ${bucket} --queue mail --since 1h --yes --server ${live.url} --api-key p`,
+          ]),
     ];
     for (const line of commands) expect(await corvo(line, parts), line).toMatch(error);
-    const { json } = await live.rest.post("admin/restore?format=archive", readFileSync(backup));
+    const { json } = await live.rest
+      .with({ "X-API-Key": "p" })
+      .post("admin/restore?format=archive", readFileSync(backup));
     expect(json).toMatchObject({ code: "UNSUPPORTED", error: expect.stringMatching(`${says}.*${hint}`) });
     const restoring = { "backup-url": bucket, "backup-key": backupKey, "restore-if-empty": "true" };
     expect(await failedStart(temporaryDirectory(), restoring)).toMatch(error);
