@@ -9,7 +9,7 @@ import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { formatJobId, isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
 import type { FileValue, JsonFields } from "./import-file.js";
 import type { FileJob, ImportPlan } from "./import-plan.js";
-import { mayRepeatStep } from "./import-workflows.js";
+import { mayRepeatSingleAttempt } from "./import-workflows.js";
 
 export type JobRequest = Exclude<MessageInitShape<typeof EnqueueRequestSchema>, { $typeName: string }>;
 
@@ -21,20 +21,22 @@ const agentFields = new Set(["max_iterations", "max_cost_usd", "iteration_timeou
  */
 const optionBytesMax = 6 * limits.webhookUrlBytesMax;
 /**
- * The size limit for `hold_reason` in the imported file, in bytes. The reason can be a question that the job's workflow
- * has asked, so the limit fits the longest valid question, even if every character is escaped.
+ * The size limit for `hold_reason` in the imported file, in bytes. A job can be on hold because it has asked a person a
+ * question, which then serves as the reason. The longest valid question fits, even if every character is escaped in the
+ * JSON.
  */
 const holdReasonBytesMax = 32 * 1024;
 const interruptedReason =
-  "a step may have been interrupted before the export, and would run again with a new key. Check that it has not taken effect";
+  "a step with a single attempt may have been running during the export, and would run again. Check that it has not taken effect";
 const sharedLimitReason =
   "the job shared a cost limit with a finished ancestor, and the import cannot keep their total. It could now spend that whole limit by itself";
 /** Stands in for the new ID of a parent or dependency during validation, when no job has been enqueued yet. */
 const placeholderId = formatJobId(1, 1);
 
 /**
- * Returns the size and depth limits for an imported payload. They are higher than for a normal enqueue, because the
- * payload of a chain's job also contains the previous step's result or error, and is nested one level deeper.
+ * Returns the size and depth limits for an imported payload. They are higher than for a normal enqueue to allow for
+ * jobs in a chain. The server wraps such a job's payload in an object that also holds the previous job's result or
+ * error.
  */
 export function payloadLimits(givenBytesMax: number): { payloadBytesMax: number; payloadDepthMax: number } {
   const addedBytesMax = Math.max(limits.resultBytesMax, 6 * limits.errorBytesMax) + 1024;
@@ -52,13 +54,13 @@ export class ImportRequests {
 
   async of(job: FileJob): Promise<JobRequest> {
     const { fields, value } = job;
-    // Any job with a `hold_reason` is imported as held, including a finished job that still needs an operator's
-    // decision. Corvo 0.3 can export a held job without a reason, so that job gets the reason "held".
+    // Any job with a `hold_reason` is put on hold when it is imported, even if it had already finished. Corvo 0.3 can
+    // export a held job without a reason, so that job gets the reason "held".
     const isHeld = job.state === "held" && !job.awaitsAnswer;
     const holdReason = fields.string("hold_reason", holdReasonBytesMax) || (isHeld ? "held" : "");
     if (holdReason !== "") this.warnings.add("held", value.field);
     const workflow = job.workflow();
-    const mayRepeat = mayRepeatStep(workflow);
+    const mayRepeat = mayRepeatSingleAttempt(workflow, fields.int32("max_retries"));
     if (mayRepeat) this.warnings.add("interrupted", value.field);
     const losesLimit = !job.isFinished && fields.given("shares_cost_limit") !== undefined;
     if (losesLimit) this.warnings.add("sharedLimit", value.field);
@@ -253,7 +255,7 @@ const texts = {
   sharedLimit:
     "imported as held, because the job shared a cost limit with a finished ancestor. Approve the job if it may spend that whole limit by itself",
   interrupted:
-    "imported as held, because a step may have been interrupted and its key changes with the job's ID. Check that the step has not taken effect, and approve the job",
+    "imported as held, because a step with a single attempt may have been running. Check that the step has not taken effect, and approve the job",
   duplicate: "skipped because another job has the same unique key or idempotency key",
   held: "was held or rejected, so it was imported as held and needs an approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",

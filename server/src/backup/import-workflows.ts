@@ -15,7 +15,10 @@ export interface Ties {
   readonly parentId: string;
   readonly parentStep: string;
   readonly isDetached: boolean;
-  /** The IDs of the child jobs that this job's unfinished `CALL` steps are waiting for, keyed by step name. */
+  /**
+   * The IDs of the child jobs that this job's workflow has started and is still waiting for, keyed by the name of the
+   * step that started each child.
+   */
   readonly children: ReadonlyMap<string, string> | undefined;
   readonly dependencies: readonly string[];
   readonly sequence: string | undefined;
@@ -36,11 +39,15 @@ export function childrenOf(workflow: ExportedWorkflow | undefined): Map<string, 
 }
 
 /**
- * Reports whether a workflow step may have been running, with no result recorded yet, when the job was exported. After
- * the import, that step would run again with a different idempotency key, because the key includes the job's ID.
+ * Reports whether a function with a single attempt may have been running when the job was exported. Other functions
+ * simply run again with the same key, but this one must not run twice. `attemptsOfJob` is the default for its steps.
  */
-export function mayRepeatStep(workflow: ExportedWorkflow | undefined): boolean {
-  return workflow !== undefined && !workflow.isBetweenSteps && workflow.steps.length + workflow.carryOvers.length > 0;
+export function mayRepeatSingleAttempt(
+  workflow: ExportedWorkflow | undefined,
+  attemptsOfJob: number | undefined,
+): boolean {
+  const running = workflow?.steps.filter(({ kind, state }) => kind === StepKind.RUN && state === StepState.OPEN) ?? [];
+  return running.some(({ maxAttempts }) => (maxAttempts || (attemptsOfJob ?? Infinity)) <= 1);
 }
 
 /**
@@ -77,8 +84,8 @@ export function findOmissions(
     const parent = byId.get(job.parentId);
     if (parent?.children?.get(job.parentStep) === job.id) need(job, parent, "withoutParent");
     else if (job.parentStep !== "" && !job.isDetached) omit(job, "withoutParent");
-    // A job is skipped if one of its dependencies cannot be imported. A dependency that only the caller's state filter
-    // excluded does not count, because it may still exist on this server.
+    // A job is skipped if one of its dependencies cannot be imported. However, the job is kept if the dependency was
+    // merely left out by the caller's filter on job states, because the dependency may still exist on this server.
     for (const other of job.dependencies.map((id) => byId.get(id)))
       if (other !== undefined && other.fate !== "filtered") need(job, other, "withoutDependency");
     if (job.sequence === undefined) continue;

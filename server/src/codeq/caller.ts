@@ -1,9 +1,10 @@
-// Describes a caller of the codeQ API, and maps the claims of its token to a namespace and to event types.
+// Describes a caller of the codeQ API. The claims in the caller's token determine its namespace and the task types
+// ("event types" in codeQ) that it may work on.
 
 import type { VerifiedToken } from "@corvo/identity";
 import { namespacePattern } from "@corvo/protocol";
 import { type Call, rejected } from "@corvo/transport";
-import { defaultNamespace, Principal, principalOf } from "../auth/principal.js";
+import { defaultNamespace, Identity, Principal, principalOf } from "../auth/principal.js";
 import type { CodeqSettings } from "../config/codeq/settings.js";
 
 /** What a worker may do. */
@@ -52,6 +53,13 @@ export class CodeqCaller extends Principal {
     return false;
   }
 
+  /** Returns a caller that loses access only if this caller's namespace is deleted. */
+  withoutExpiry(): CodeqCaller {
+    const identity = new Identity("key", this.identity.keyHash);
+    identity.namespace = this.namespace;
+    return new CodeqCaller({ identity, namespace: this.namespace }, this.rights);
+  }
+
   /** The caller's tenant, which is empty for the default namespace. */
   get tenant(): string {
     return this.namespace === defaultNamespace ? "" : this.namespace;
@@ -83,7 +91,7 @@ export function namespaceOfToken({ claims, subject }: VerifiedToken, tenancy: Co
   return tenant;
 }
 
-/** Returns the event types that a worker's token lists. */
+/** Returns the task types that a codeQ worker may claim, as listed in its token's `eventTypes` claim. */
 export function eventTypesOf({ claims }: VerifiedToken): string[] {
   const { eventTypes } = claims;
   return Array.isArray(eventTypes)

@@ -80,6 +80,7 @@ from .types_gen import (
     JobFilter,
     JobCounts,
     JobCount,
+    TextMatches,
     TextMatch,
     BatchInfo,
     ChainInfo,
@@ -175,6 +176,7 @@ from .types_gen import (
     encode_job_filter,
     decode_job_counts,
     decode_job_count,
+    decode_text_matches,
     decode_text_match,
     decode_batch_info,
     decode_chain_info,
@@ -608,8 +610,8 @@ class AccessBase(Calls):
             shard: The number of the shard that will store the namespace, starting at 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
                 the name was already placed in a different shard, for example by an earlier API key or job.
-            restore: Brings back a deleted namespace of this name, with the API keys, jobs and secrets that
-                it still has. Never use this for a different tenant.
+            restore: Brings back a deleted namespace of this name, with the jobs and secrets that it still
+                has. Its API keys work again, so never use this for a different tenant.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -621,7 +623,8 @@ class AccessBase(Calls):
         await self._change(request, namespace_pb2.CreateNamespaceResponse, request_id)
 
     async def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
+        """Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore
+        it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not
         give its name to a new namespace. You cannot delete the `default` namespace.
 
         Args:
@@ -703,7 +706,7 @@ class SearchBase(Calls):
         result: JobCounts = decode_job_counts(response)
         return result
 
-    async def fulltext(self, text: str, *, limit: int | None = None) -> builtins.list[TextMatch]:
+    async def fulltext(self, text: str, *, limit: int | None = None) -> TextMatches:
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there
         are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
         compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
@@ -713,16 +716,13 @@ class SearchBase(Calls):
         Args:
             text: The text to search for. The maximum length is 1,000 characters.
             limit: The maximum number of jobs to return, from 1 to 500. The default is 50.
-
-        Returns:
-            The matching jobs, newest first.
         """
         request = search_pb2.SearchFulltextRequest(
             q=text,
             limit=None if limit is None else str(convert.whole("limit", limit, 1, 500)),
         )
         response = await self._connection.call(request, search_pb2.SearchFulltextResponse)
-        result: builtins.list[TextMatch] = [decode_text_match(item) for item in response.results]
+        result: TextMatches = decode_text_matches(response)
         return result
 
     async def preview(self, action: BulkAction, filter: JobFilter) -> BulkPreview:
@@ -1407,7 +1407,7 @@ class Webhooks(Calls):
         result: builtins.list[WebhookInfo] = [decode_webhook_info(item) for item in response.webhooks]
         return result
 
-    async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
+    async def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = None, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
         """Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
         A new webhook receives only events that happen after it was created.
 
@@ -1424,8 +1424,9 @@ class Webhooks(Calls):
                 `X-Corvo-Signature` header always uses the whole secret. The maximum length is 256 characters.
             enabled: Whether the webhook receives events. If you omit this field, a new webhook is enabled,
                 and an existing webhook stays as it is.
-            retry_limit: The maximum number of delivery attempts per event, at most 100. The default is 20,
-                which takes about 8 minutes. The default applies to an update too.
+            retry_limit: The maximum number of delivery attempts per event. If you omit it, an existing
+                webhook keeps its limit, and a new webhook gets 20 attempts, which take about 8 minutes. The
+                largest allowed value is 100.
             queues: Sends only the events from these queues. By default a new webhook receives events from
                 all queues. The list can have at most 100 items.
             generate_secret: Makes the server generate a signing secret and return it in the response.
@@ -1438,7 +1439,7 @@ class Webhooks(Calls):
         """
         request = webhook_pb2.SetWebhookRequest(
             url=url,
-            id=id,
+            id=None if id is None else convert.not_empty("id", id),
             events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*"]) for item in convert.items("events", events)],
             secret=secret,
             enabled=enabled,
@@ -2005,7 +2006,7 @@ class ClientBase(Calls):
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
                 records of all steps that followed it. Their functions get new idempotency keys as with
-                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
+                `from_start`. You need `force` if the retry keeps work that the removed steps may have undone. By
                 default, a job continues after its completed steps, and a job with steps that has completed or
                 compensated for a failure is rejected with `WRONG_STATE`.
             from_start: Runs a finished job again from the beginning, by removing all of its steps. A
@@ -2019,8 +2020,9 @@ class ClientBase(Calls):
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
                 `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
                 failed. By itself, it continues a rollback without the children that have not undone their steps.
-                Set it only if nothing is left to undo, or if you have undone it in another way. You need the
-                permission `jobs:approve`.
+                Set it only if nothing is left to undo, or if you have undone it in another way. With
+                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
+                `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
                 has just completed. If you list `active`, a running job is taken from its worker, and can start
@@ -2682,15 +2684,16 @@ class SyncAccessBase(SyncCalls):
             shard: The number of the shard that will store the namespace, starting at 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
                 the name was already placed in a different shard, for example by an earlier API key or job.
-            restore: Brings back a deleted namespace of this name, with the API keys, jobs and secrets that
-                it still has. Never use this for a different tenant.
+            restore: Brings back a deleted namespace of this name, with the jobs and secrets that it still
+                has. Its API keys work again, so never use this for a different tenant.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         return run(self._calls.create_namespace(name, shard=shard, restore=restore, request_id=request_id))
 
     def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Deletes a namespace and its rate limits. Its API keys, queues and jobs are not deleted, so Corvo does not
+        """Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore
+        it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not
         give its name to a new namespace. You cannot delete the `default` namespace.
 
         Args:
@@ -2750,7 +2753,7 @@ class SyncSearchBase(SyncCalls):
         """
         return run(self._calls.count_by(filter=filter, by=by, prefix=prefix, limit=limit))
 
-    def fulltext(self, text: str, *, limit: int | None = None) -> builtins.list[TextMatch]:
+    def fulltext(self, text: str, *, limit: int | None = None) -> TextMatches:
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there
         are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
         compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
@@ -2760,9 +2763,6 @@ class SyncSearchBase(SyncCalls):
         Args:
             text: The text to search for. The maximum length is 1,000 characters.
             limit: The maximum number of jobs to return, from 1 to 500. The default is 50.
-
-        Returns:
-            The matching jobs, newest first.
         """
         return run(self._calls.fulltext(text, limit=limit))
 
@@ -3240,7 +3240,7 @@ class SyncWebhooks(SyncCalls):
         """
         return run(self._calls.list())
 
-    def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = 20, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
+    def set(self, url: str, *, id: str | None = None, events: Sequence[str] | None = None, secret: str | None = None, enabled: bool | None = None, retry_limit: int | None = None, queues: Sequence[str] | None = None, generate_secret: bool | None = None, remove_secret: bool | None = None, all_queues: bool | None = None, all_namespaces: bool | None = None, request_id: str | None = None) -> SavedWebhook:
         """Creates a webhook, or updates the webhook with the given ID. An update keeps the settings that you omit.
         A new webhook receives only events that happen after it was created.
 
@@ -3257,8 +3257,9 @@ class SyncWebhooks(SyncCalls):
                 `X-Corvo-Signature` header always uses the whole secret. The maximum length is 256 characters.
             enabled: Whether the webhook receives events. If you omit this field, a new webhook is enabled,
                 and an existing webhook stays as it is.
-            retry_limit: The maximum number of delivery attempts per event, at most 100. The default is 20,
-                which takes about 8 minutes. The default applies to an update too.
+            retry_limit: The maximum number of delivery attempts per event. If you omit it, an existing
+                webhook keeps its limit, and a new webhook gets 20 attempts, which take about 8 minutes. The
+                largest allowed value is 100.
             queues: Sends only the events from these queues. By default a new webhook receives events from
                 all queues. The list can have at most 100 items.
             generate_secret: Makes the server generate a signing secret and return it in the response.
@@ -3675,7 +3676,7 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
                 records of all steps that followed it. Their functions get new idempotency keys as with
-                `from_start`. The job is held if the retry keeps work that the removed steps may have undone. By
+                `from_start`. You need `force` if the retry keeps work that the removed steps may have undone. By
                 default, a job continues after its completed steps, and a job with steps that has completed or
                 compensated for a failure is rejected with `WRONG_STATE`.
             from_start: Runs a finished job again from the beginning, by removing all of its steps. A
@@ -3689,8 +3690,9 @@ class SyncClientBase(SyncCalls):
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
                 `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
                 failed. By itself, it continues a rollback without the children that have not undone their steps.
-                Set it only if nothing is left to undo, or if you have undone it in another way. You need the
-                permission `jobs:approve`.
+                Set it only if nothing is left to undo, or if you have undone it in another way. With
+                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
+                `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
                 has just completed. If you list `active`, a running job is taken from its worker, and can start
