@@ -140,6 +140,28 @@ it("an early step of a finished chain that runs again adds no step after an impo
   expect(await jobsIn(target, "b")).toEqual([]);
 });
 
+it("an imported queue gets its limits, unless it has limits of its own", async () => {
+  const { source, target } = await servers();
+  for (const queue of ["new", "own"]) {
+    await source.add(queue);
+    await source.post(`queues/${queue}/concurrency`, { max: 1 });
+    await source.post(`queues/${queue}/throttle`, { rate: 5, window_ms: 60_000 });
+  }
+  await target.post("queues/own/concurrency", { max: 3 });
+  expect((await target.post("admin/restore", (await exported(source)).json)).json.restored_jobs).toBe(2);
+  expect((await exported(target)).json.queues).toMatchObject([
+    { name: "own", max_concurrency: 3, rate_limit: 5, rate_window_ms: 60_000 },
+    { name: "new", max_concurrency: 1, rate_limit: 5, rate_window_ms: 60_000 },
+  ]);
+});
+
+it("an import that stops halfway says that a second one would repeat jobs", async () => {
+  const { target } = await servers();
+  await target.post("queues/q/depth", { max: 500 });
+  const { json } = await target.post("admin/restore", { jobs: Array(501).fill({ queue: "q" }) });
+  expect(json.error).toMatch(/^The import stopped after it had added 500 jobs\. .*a second time.*jobs\[500\]/);
+});
+
 it("the answer says what is not imported as it was, and which job is wrong", async () => {
   const { rest, stop } = await serve();
   const [a, b, gone] = [1, 2, 3].map((n) => `job_${"0".repeat(25)}${n}`);
@@ -151,7 +173,10 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
     { id: a, parent_id: b },
     { id: b, parent_id: a },
   ].map((job) => ({ queue: "q", ...job }));
-  const { json } = await rest.post("admin/restore", { jobs, queues: [{ paused: false }, { max_concurrency: 2 }] });
+  const { json } = await rest.post("admin/restore", {
+    jobs,
+    queues: [{ paused: false }, { name: "q", max_concurrency: 2 }],
+  });
   expect(json.restored_jobs).toBe(5);
   expect(json.warnings).toEqual(
     [
@@ -166,7 +191,7 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
       "jobs[2]: has no chain_step",
       "jobs[3]: imported without its chain",
       "jobs[5]: the parent job can only be imported after this job",
-      "queues[1]: the queue's concurrency limit",
+      "queues[1]: has a concurrency limit or a rate limit",
     ].map((start) => expect.stringContaining(start)),
   );
   for (const [wrong, field] of [

@@ -1,9 +1,9 @@
 // Imports the jobs of a JSON export by enqueueing them again. All jobs are validated before the first is enqueued.
 
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { jobStateNames } from "@corvo/engine";
+import { create, type DescMessage, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { jobStateNames, type QueueRecord } from "@corvo/engine";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { PauseQueueRequestSchema, PauseQueuesRequestSchema, QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import {
   EnqueueBatchRequestSchema,
   EnqueueBatchResponseSchema,
@@ -22,7 +22,7 @@ import {
 } from "@corvo/protocol";
 import { assertFormat, OtherVersion } from "@corvo/protocol/formats";
 import type { Command } from "@corvo/replica";
-import { accessOf, type BudgetPart, rejected, restExtensions, Turn } from "@corvo/transport";
+import { accessOf, type BudgetPart, RpcError, rejected, restExtensions, Turn } from "@corvo/transport";
 import { defaultNamespace, Principal } from "../auth/principal.js";
 import { forbidden } from "../auth/refusals.js";
 import { assertCaller, type Caller, chosenNamespace } from "../rpc/admin-caller.js";
@@ -50,7 +50,7 @@ const waitMsMax = 1000;
 const importAccess = accessOf(AdminService.method.importJobs, restExtensions);
 const fileFields = new Set(["namespace", "jobs", "queues", "paused_patterns", "meta"]);
 const metaFields = new Set(["incomplete", "format", "server_version"]);
-const queueFields = new Set(["name", "paused", "max_concurrency", "rate_limit"]);
+const queueFields = new Set(["name", "paused", "max_concurrency", "rate_limit", "rate_window_ms"]);
 
 interface ImportQuery {
   namespace: string;
@@ -65,10 +65,18 @@ interface Imported {
   warnings: string[];
 }
 
-/** The command that pauses a queue, or a pattern of queue names, that the imported file lists as paused. */
-interface Pause {
-  verb: typeof Verb.PAUSE_QUEUE | typeof Verb.PAUSE_QUEUES;
-  request: Uint8Array;
+/** The settings that restrict how a queue's jobs run. An import applies them before it adds the first job. */
+const restrictions = {
+  pause: { verb: Verb.PAUSE_QUEUE, method: QueueService.method.pauseQueue, warning: "paused" },
+  pattern: { verb: Verb.PAUSE_QUEUES, method: QueueService.method.pauseQueues, warning: "paused" },
+  concurrency: { verb: Verb.SET_CONCURRENCY, method: QueueService.method.setConcurrency, warning: "limited" },
+  rate: { verb: Verb.SET_THROTTLE, method: QueueService.method.setThrottle, warning: "limited" },
+} as const;
+
+/** A restriction from the imported file. `field` is its location there, such as `queues[2]`. */
+interface Restriction {
+  kind: keyof typeof restrictions;
+  request: { name?: string; pattern?: string; max?: number; rate?: number; windowMs?: number };
   field: string;
 }
 
@@ -132,34 +140,14 @@ async function importFile(
   const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory, turn);
   const ofFile = new ImportWarnings();
   if (meta?.has("incomplete")) ofFile.add("incomplete", "meta");
-  for await (const queue of file.given("queues")?.items() ?? []) {
-    const fields = await queue.fields(queueFields);
-    if (fields.given("max_concurrency")?.parsed() || fields.given("rate_limit")?.parsed())
-      ofFile.add("queue", queue.field);
-  }
   const run = new Import(context, caller, namespace, plan, turn);
   const checked = await run.check();
-  for await (const pause of pausesIn(file)) {
-    await run.pause(pause, true);
-    ofFile.add("paused", pause.field);
+  for await (const restriction of run.restrictionsIn(file)) {
+    await run.restrict(restriction, true);
+    ofFile.add(restrictions[restriction.kind].warning, restriction.field);
   }
-  const done = query.validateOnly ? checked : await run.enqueue(pausesIn(file), onEnqueued);
+  const done = query.validateOnly ? checked : await run.enqueue(run.restrictionsIn(file), onEnqueued);
   return { ...done, warnings: [...done.warnings, ...ofFile.sentences()] };
-}
-
-async function* pausesIn(file: JsonFields): AsyncGenerator<Pause> {
-  for await (const queue of file.given("queues")?.items() ?? []) {
-    const fields = await queue.fields(queueFields);
-    if (fields.given("paused")?.parsed() !== true) continue;
-    const request = toBinary(PauseQueueRequestSchema, create(PauseQueueRequestSchema, { name: fields.string("name") }));
-    yield { verb: Verb.PAUSE_QUEUE, request, field: queue.field };
-  }
-  for await (const item of file.given("paused_patterns")?.items() ?? []) {
-    const pattern = item.parsed();
-    if (typeof pattern !== "string") throw item.wrong("must be a string");
-    const request = toBinary(PauseQueuesRequestSchema, create(PauseQueuesRequestSchema, { pattern }));
-    yield { verb: Verb.PAUSE_QUEUES, request, field: item.field };
-  }
 }
 
 /**
@@ -201,10 +189,34 @@ class Import {
     return this.context.shards[this.context.namespaces.shardOf(this.namespace) ?? 0];
   }
 
-  /** Pauses a queue or a pattern of queue names. With `isDryRun`, it only checks that the command would succeed. */
-  async pause({ verb, request, field }: Pause, isDryRun: boolean): Promise<void> {
-    assertCaller(this.context, this.caller, QueueService.method.pauseQueue);
-    const valid = commandRule(verb).validate(request, { payloadBytesMax: 0, rest: false });
+  /** Yields the pauses and limits in the file, except for the limits that the queues on this server already have. */
+  async *restrictionsIn(file: JsonFields): AsyncGenerator<Restriction> {
+    const reads = this.shard.replica.engine.reads({ flags: 0, namespace: this.namespaceInLog });
+    const limited = new Map<string, QueueRecord>();
+    for (const queue of reads.eachQueue()) if (queue.maxConcurrency || queue.rateLimit) limited.set(queue.name, queue);
+    for await (const queue of file.given("queues")?.items() ?? []) {
+      const fields = await queue.fields(queueFields);
+      const [name, max, rate] = [fields.string("name"), fields.int32("max_concurrency"), fields.int32("rate_limit")];
+      const { field } = queue;
+      if (fields.given("paused")?.parsed() === true) yield { kind: "pause", request: { name }, field };
+      if (max && !limited.get(name)?.maxConcurrency) yield { kind: "concurrency", request: { name, max }, field };
+      if (rate && !limited.get(name)?.rateLimit)
+        yield { kind: "rate", request: { name, rate, windowMs: fields.int32("rate_window_ms") }, field };
+    }
+    for await (const item of file.given("paused_patterns")?.items() ?? []) {
+      const pattern = item.parsed();
+      if (typeof pattern !== "string") throw item.wrong("must be a string");
+      yield { kind: "pattern", request: { pattern }, field: item.field };
+    }
+  }
+
+  /** Applies a pause or a limit. With `isDryRun`, it only checks that the command would succeed. */
+  async restrict({ kind, request, field }: Restriction, isDryRun: boolean): Promise<void> {
+    const { verb, method } = restrictions[kind];
+    assertCaller(this.context, this.caller, method);
+    const input: DescMessage = method.input;
+    const body = toBinary(input, create(input, request));
+    const valid = commandRule(verb).validate(body, { payloadBytesMax: 0, rest: false });
     if (isRefusal(valid)) throw invalid(`${field}: ${valid.message}`, field);
     const command = this.command(verb, 0, valid.body);
     const outcome = await (isDryRun ? this.shard.relay.dryRun(command) : this.shard.relay.call(command));
@@ -212,15 +224,16 @@ class Import {
   }
 
   /**
-   * Pauses the queues that the file lists as paused, and then enqueues the jobs. The order matters, because a worker
-   * could otherwise fetch a job from a queue that should be paused.
+   * Applies the file's pauses and limits, and then enqueues the jobs. The order matters, because a worker could
+   * otherwise fetch a job that should have to wait.
    */
-  async enqueue(pauses: AsyncIterable<Pause>, onEnqueued: () => void): Promise<Imported> {
+  async enqueue(restrictions: AsyncIterable<Restriction>, onEnqueued: () => void): Promise<Imported> {
     const error = await this.context.namespaces.place(this.namespace);
     if (error !== undefined) throw error;
-    for await (const pause of pauses) await this.pause(pause, false);
+    for await (const restriction of restrictions) await this.restrict(restriction, false);
     const { replica, relay } = this.shard;
-    return this.eachBatch(async (batch, warnings) => {
+    let added = 0;
+    const take = async (batch: Batch, warnings: ImportWarnings): Promise<number> => {
       checkAccess(this.context, this.caller, this.namespace);
       const command = this.commandOf(batch);
       const response = replica.rejectsNewWork(command.namespace) ?? (await relay.call(command));
@@ -233,8 +246,15 @@ class Import {
         warnings.add("duplicate", field);
         this.plan.wasNotAdded(field);
       }
-      return outcomes.filter((outcome) => outcome !== EnqueueOutcome.DUPLICATE).length;
-    }, true);
+      const count = outcomes.filter((outcome) => outcome !== EnqueueOutcome.DUPLICATE).length;
+      added += count;
+      return count;
+    };
+    try {
+      return await this.eachBatch(take, true);
+    } catch (cause) {
+      throw added > 0 && cause instanceof RpcError ? stoppedHalfway(cause, added) : cause;
+    }
   }
 
   /** Groups the jobs into batches and passes each batch to `take`, which returns how many new jobs the batch added. */
@@ -310,8 +330,12 @@ class Import {
   }
 
   private command(verb: Command["verb"], flags: number, body: Uint8Array): Command {
-    const namespace = this.namespace === defaultNamespace ? "" : this.namespace;
-    return { verb, flags, namespace, principal: "", requestHash: undefined, mayContinue: this.mayContinue, body };
+    const { namespaceInLog: namespace, mayContinue } = this;
+    return { verb, flags, namespace, principal: "", requestHash: undefined, mayContinue, body };
+  }
+
+  private get namespaceInLog(): string {
+    return this.namespace === defaultNamespace ? "" : this.namespace;
   }
 
   private readonly mayContinue = (): boolean => {
@@ -323,6 +347,14 @@ class Import {
       return false;
     }
   };
+}
+
+/** Tells the caller not to simply repeat an import that has failed after it added some jobs. */
+function stoppedHalfway({ code, reason, message, more }: RpcError, added: number): RpcError {
+  const advice =
+    "Importing the whole file again would run them a second time, unless they still hold a unique key or an idempotency key.";
+  const text = `The import stopped after it had added ${added} jobs. ${advice} The cause was: ${message}`;
+  return new RpcError(code, reason, text, { ...more, retryAfterMs: undefined, restRetryAfter: undefined });
 }
 
 /** Rewrites an error so that it names the job by its place in the file instead of its place in the batch. */

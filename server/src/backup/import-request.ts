@@ -271,7 +271,7 @@ const texts = {
     "depends on a job that has to wait for it, such as a later job of its sequence, so it will become dead unless this server has that job under its old ID",
   noId: "a dependency was dropped because it is not a valid job ID",
   incomplete: "follow-up jobs that were created during the export may be missing",
-  queue: "the queue's concurrency limit and rate limit were not imported",
+  limited: "has a concurrency limit or a rate limit in the export, so it gets that limit here too",
   paused: "was paused in the export, so it is paused here too. Resume it to let its jobs run",
 };
 
