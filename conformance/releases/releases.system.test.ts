@@ -122,6 +122,7 @@ const alwaysEmpty: Record<number, string> = {
   23: "only a chain whose definition exceeds 1 KiB has these rows",
   29: "its rows are timers that are already due",
   34: "its rows exist only while a deleted queue's groups are being removed",
+  39: "only a restored server has these rows, which consist of a cluster's ID",
   52: "only a cluster has nodes, and a cluster does not start while its clock stands still",
   56: "the leader continues these calls at once",
   57: "it needs a workflow whose retention has passed",
