@@ -327,8 +327,8 @@ export class ImportPlan {
 
   /**
    * Yields every job of the file in the order in which it must be enqueued. Jobs are sorted by `level`, which puts a
-   * job after the jobs that it refers to. Within a level, jobs that must run in sequence are sorted by their position,
-   * and other jobs keep the order of the file.
+   * job after its parent and its dependencies. Within a level, the jobs of a sequence keep the order in which they must
+   * run, and other jobs keep the order of the file.
    */
   async *inOrder(): AsyncGenerator<{ job: FileJob; level: number }> {
     const isLater = (one: Related | undefined) => one !== undefined && (one.level > 0 || one.position !== undefined);

@@ -26,7 +26,10 @@ const requester = { client: "archive repair", isGone: () => false };
  * the affected jobs in the search index, and logs the damage with the IDs of those jobs.
  */
 export class ArchiveHealth {
-  /** The IDs of damaged jobs, by sequence number. For a finished job, only the search index still knows the full ID. */
+  /**
+   * Maps the sequence number of a job whose stored record is corrupt to the job's ID. The ID of a finished job has to be
+   * looked up in the search index, so this map caches it.
+   */
   private readonly ids = new Map<number, string>();
   /**
    * The sequence numbers of damaged jobs whose IDs could not be looked up, for example because the search index was
