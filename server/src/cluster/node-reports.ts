@@ -102,6 +102,8 @@ export class NodeReports {
   archive = (): ArchiveStatus | undefined => undefined;
   /** The state of this node's continuous backup, if it has one. */
   continuousBackup = (): ContinuousBackupStatus | undefined => undefined;
+  /** The retention period that this node last read from its continuous backup, in milliseconds, or 0 if it has none. */
+  backupRetentionMs = 0;
   /** The latest forecast for this node's disk. */
   diskForecast: DiskForecast | undefined;
   /** The durations of the recent log syncs in all of this node's shards. */

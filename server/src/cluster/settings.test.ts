@@ -40,7 +40,7 @@ test("a different retention of the continuous backup is reported, and the longes
   const backup = { "backup-url": "s3://acme", "backup-key": "ab".repeat(32) };
   for (const node of cluster(backup, { ...backup, "backup-retention": "30d" }))
     expect(settingDifferences(node)).toEqual([
-      { flag: "backup-retention", values: { n0: "7d", n1: "30d" }, effective: "30d" },
+      { flag: "backup-retention", values: { n0: "not set", n1: "30d" }, effective: "30d" },
     ]);
 });
 

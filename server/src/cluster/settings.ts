@@ -2,6 +2,7 @@
 // state. They therefore still apply while that node is down, and every leader computes the same effective settings.
 import type { Engine } from "@corvo/engine";
 import { limits } from "@corvo/protocol";
+import { backupRetentionMsDefault } from "../config/backup-flags.js";
 import type { ServerOptions } from "../config/options.js";
 import { formatFlagValue, type SharedFlags } from "../config/shared-flags.js";
 import type { Membership } from "./membership.js";
@@ -12,7 +13,14 @@ export interface SettingsDeps {
     readonly membership: Membership | undefined;
     readonly replica: { readonly engine: Pick<Engine, "loggedRetention"> };
   }[];
+  readonly reports?: { readonly backupRetentionMs: number };
 }
+
+/** The shortest periods that apply when these flags are omitted, in milliseconds. */
+const defaultsMs: Record<string, number> = {
+  retention: limits.retentionMsDefault,
+  "backup-retention": backupRetentionMsDefault,
+};
 
 /**
  * Returns the flags of all nodes. They are read from every shard, because this node's replica of any one shard can be
@@ -31,10 +39,10 @@ function flagsOfNodes({ options, shards }: SettingsDeps): [node: string, flags: 
  * job is deleted only when the flags of all nodes allow it. The job's data is then erased from the disk within the
  * shortest `--erase-within` of any node. The result is thus the same whichever node is the leader.
  *
- * Omitting a flag never shortens a retention period, because the previous period is stored with the jobs and still
- * applies, even after a restore. There is one exception. If you omit a flag for one job state, such as
- * `--retention-dead`, and its previous value was no longer than `--retention`, that state follows the current
- * `--retention`, even if you have just lowered it.
+ * Omitting a flag never shortens a retention period, because the previous period is stored with the jobs or in the
+ * backup's bucket, and still applies, even after a restore. There is one exception. If you omit a flag for one job
+ * state, such as `--retention-dead`, and its previous value was no longer than `--retention`, that state follows the
+ * current `--retention`, even if you have just lowered it.
  */
 export function deletionSettings(deps: SettingsDeps) {
   const all = flagsOfNodes(deps).map(([, flags]) => flags);
@@ -50,6 +58,7 @@ export function deletionSettings(deps: SettingsDeps) {
       Number(flags[`retention-${state}`] || Math.max(generalOf(flags), ...lastMs));
     return Math.max(...all.map(periodOf));
   };
+  const lastBackupMs = Math.max(backupRetentionMsDefault, deps.reports?.backupRetentionMs ?? 0);
   const sizeLimits = all.map((flags) => Number(flags["retention-max-bytes"]));
   return {
     retention: Math.max(...all.map(generalOf)),
@@ -58,7 +67,7 @@ export function deletionSettings(deps: SettingsDeps) {
     "retention-cancelled": longest("cancelled"),
     "retention-max-bytes": sizeLimits.includes(0) ? 0 : Math.max(...sizeLimits),
     "erase-within": Math.min(...all.map((flags) => Number(flags["erase-within"]))),
-    "backup-retention": Math.max(...all.map((flags) => Number(flags["backup-retention"] ?? 0))),
+    "backup-retention": Math.max(...all.map((flags) => Number(flags["backup-retention"] || lastBackupMs))),
   };
 }
 
@@ -79,7 +88,7 @@ export function settingDifferences(deps: SettingsDeps): SettingDifference[] {
   const combined: Record<string, number> = deletionSettings(deps);
   return Object.entries(deps.options.sharedFlags).flatMap(([flag, own]) => {
     const known = nodes.filter(([, flags]) => flag in flags);
-    const fallback = flag === "retention" ? String(limits.retentionMsDefault) : "";
+    const fallback = String(defaultsMs[flag] ?? "");
     const isEqual = known.every(([, flags]) => (flags[flag] || fallback) === (own || fallback));
     const keepsLastValue = flag in combined && combined[flag] > Number(own || fallback || combined.retention);
     if (isEqual && !keepsLastValue) return [];

@@ -6,6 +6,8 @@ import type { ObjectStore } from "../util/object-store.js";
 import { splitList } from "./cluster-options.js";
 import type { ServerFlag } from "./flag.js";
 
+export const backupRetentionMsDefault = 7 * 86_400_000;
+
 export const backupFlags: readonly ServerFlag[] = [
   {
     name: "backup-url",
@@ -39,10 +41,10 @@ export const backupFlags: readonly ServerFlag[] = [
   {
     name: "backup-retention",
     kind: "duration",
-    default: "7d",
+    default: `${backupRetentionMsDefault / 86_400_000}d`,
     min: 60_000,
     description:
-      "How far back the continuous backup can restore. Older objects are deleted from the bucket. A cluster uses the longest period of any node.",
+      "How far back the continuous backup can restore. Older objects are deleted from the bucket. A cluster uses the longest period of any node. Removing this flag never shortens the period.",
   },
   {
     name: "restore-if-empty",

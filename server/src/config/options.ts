@@ -196,9 +196,13 @@ export function resolveServerOptions(
     memoryBytesMax: int("max-memory") || Math.floor(memoryBytes() / 2),
     payloadBytesMax: int("max-payload-size"),
     strictRequests: values["strict-requests"] === "true",
-    // An unset --retention is passed on as an empty value instead of its default. Leaving out the flag must never
-    // shorten the retention period that is stored with the data.
-    sharedFlags: sharedFlagsOf({ ...values, retention: named.has("retention") ? values.retention : "" }),
+    // An unset --retention or --backup-retention is passed on as an empty value instead of its default. Leaving out the
+    // flag must never shorten the retention period that is stored with the data.
+    sharedFlags: sharedFlagsOf({
+      ...values,
+      retention: named.has("retention") ? values.retention : "",
+      "backup-retention": named.has("backup-retention") ? values["backup-retention"] : "",
+    }),
     retentionIntervalMs: int("retention-interval"),
     streamsOpenMax: int("stream-max-open"),
     framesInFlightMax: int("stream-max-inflight"),

@@ -12,7 +12,7 @@ import type { BackgroundWork } from "../../util/idle.js";
 import { durationText } from "../../util/times.js";
 import { forgetSource } from "../source-file.js";
 import { Bucket } from "./bucket.js";
-import { BackupError, HistoryDiffers } from "./errors.js";
+import { BackupError, HistoryDiffers, ignoreDamage } from "./errors.js";
 import { pruneEarlier } from "./retention.js";
 import { assertContinuesSource } from "./source.js";
 import { Task } from "./task.js";
@@ -87,7 +87,7 @@ export class ContinuousBackup implements BackgroundWork {
     const onBase = () => reports.noteBackup(clock.nowMs());
     this.uploaders = node.shards.map((shard) => {
       const history = async () => historyOf(this.bucket, await this.currentClaim(), shard.number);
-      return new Uploader({ shard, options, clock, history, onBase, retentionMs: () => this.retentionMs });
+      return new Uploader({ shard, options, clock, history, onBase, retentionMs: () => this.readRetentionMs() });
     });
     reports.continuousBackup = () => this.status();
   }
@@ -176,6 +176,17 @@ export class ContinuousBackup implements BackgroundWork {
     return deletionSettings(this.node)["backup-retention"];
   }
 
+  /**
+   * Resolves to the retention period by which objects may be deleted now. It reads the claim again, because another node
+   * may have stored a longer period there.
+   */
+  private async readRetentionMs(): Promise<number> {
+    const claim = await this.currentClaim();
+    const stored = await this.bucket.getJson<Claim>(claimPath(claim.number)).catch(ignoreDamage);
+    this.node.reports.backupRetentionMs = (stored ?? claim).retentionMs;
+    return (claim.retentionMs = this.retentionMs);
+  }
+
   private poll(): void {
     if (this.replaced !== undefined) return;
     const differs = this.uploaders.map(({ log }) => log.error).find((error) => error instanceof HistoryDiffers);
@@ -247,10 +258,12 @@ export class ContinuousBackup implements BackgroundWork {
         clusterId,
         shards: shards.length,
         createdMs: clock.nowMs(),
+        retentionMs: this.retentionMs,
         isTakeover: false,
         isStarting: this.isStarting,
       });
     }
+    this.node.reports.backupRetentionMs = claim.retentionMs;
     await forgetSource(this.node.options.dataDir);
     // The test for conditional writes can fail because the bucket is full. That failure is ignored, because the server
     // needs this method's result in order to delete expired objects and free space.
@@ -297,11 +310,12 @@ export class ContinuousBackup implements BackgroundWork {
 
   private async pruneTimelines(): Promise<void> {
     const { all, own } = await this.readOwn();
+    const retentionMs = await this.readRetentionMs();
     try {
-      if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), this.retentionMs);
+      if (own !== undefined) await pruneEarlier(own, all, this.node.clock.nowMs(), retentionMs);
     } finally {
       // The claim record, which reserves this cluster's timeline in the bucket, never expires. It is rewritten
-      // regularly, so that it is encrypted with the new key after a key rotation.
+      // regularly, so that it has the current retention period, and is encrypted with the new key after a key rotation.
       const claim = await this.currentClaim();
       if (this.uploaders[0].log.error === undefined) await this.bucket.putJson(claimPath(claim.number), claim);
     }

@@ -129,7 +129,7 @@ async function takeOver(
     const request = { nowMs: clock.nowMs(), logBackend, warnings, onProgress };
     const { clusterId, ...restored } = await restoreTimeline(timeline, join(directory, "data"), request);
     if (activityOf(await readTimelines(bucket)) !== activityOf(timelines)) return false;
-    const claim = { clusterId, shards, createdMs: clock.nowMs(), isTakeover: true, isStarting: true };
+    const claim = { clusterId, shards, createdMs: clock.nowMs(), retentionMs: 0, isTakeover: true, isStarting: true };
     if (!(await claimNext(bucket, timelines, claim))) return false;
     await writeSynced(join(directory, "ready"));
     for (const warning of [...restored.damagedObjects, ...warnings.sentences()]) log.warn(warning);

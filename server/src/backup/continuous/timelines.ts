@@ -7,13 +7,18 @@ import { type Period, ShardHistory, type Status } from "./history.js";
 
 /**
  * The record that reserves a timeline (a numbered backup history in the bucket) for one cluster. It is stored in the
- * object `timelines/NUMBER`.
+ * object `timelines/NUMBER`, and may only gain fields (see `formats.backupCatalog`).
  */
 export interface Claim {
   number: number;
   clusterId: string;
   shards: number;
   createdMs: number;
+  /**
+   * The retention period that the cluster last used, in milliseconds. It still applies if `--backup-retention` is
+   * omitted later, so that a forgotten flag does not delete history.
+   */
+  retentionMs: number;
   /**
    * Whether the server created this timeline by restoring the backup with `--restore-if-empty`. If so, it replaces the
    * previous standalone server, which becomes read-only when it reads this record.
@@ -86,7 +91,8 @@ export async function readTimelines(bucket: Bucket): Promise<Timeline[]> {
 
 /**
  * Claims the next timeline number after those in `known`. Resolves to undefined if another cluster claimed that number
- * first. Throws `HistoryDiffers` if this cluster has already been replaced by a later timeline.
+ * first. Throws `HistoryDiffers` if this cluster has already been replaced by a later timeline. The claim starts with
+ * the longest retention period of all timelines, because its server also deletes the objects of the earlier ones.
  */
 export async function claimNext(
   bucket: Bucket,
@@ -98,7 +104,8 @@ export async function claimNext(
   const formerClusterIds = last ? [...last.formerClusterIds, last.clusterId] : [];
   const number = (last?.number ?? 0) + 1;
   const earlier = Object.fromEntries(known.map(({ claim, writtenMs }) => [claim.number, writtenMs]));
-  await bucket.putJson(claimPath(number), { ...own, number, earlier, formerClusterIds }, true);
+  const retentionMs = Math.max(own.retentionMs, ...known.map(({ claim }) => claim.retentionMs));
+  await bucket.putJson(claimPath(number), { ...own, number, retentionMs, earlier, formerClusterIds }, true);
   // The record is read back to see which cluster got the timeline number. A failed conditional write does not prove
   // that another cluster got it: another node of this cluster may have written first, or our own write may have been
   // retried after a lost response.

@@ -67,8 +67,8 @@ export interface UploaderDeps {
    */
   history(): Promise<ShardHistory>;
   onBase(): Promise<void>;
-  /** Returns the longest `--backup-retention` of any node. */
-  retentionMs(): number;
+  /** Resolves to the retention period that applies to the whole cluster. */
+  retentionMs(): Promise<number>;
 }
 
 /**
@@ -436,6 +436,6 @@ export class Uploader {
       if (base === undefined || endOfLog(base, await history.log(base.index)).index < restorable.index)
         this.requireBase(position, "objects have been deleted from the bucket");
     }
-    await pruneShard(history, this.nowMs(), this.deps.retentionMs());
+    await pruneShard(history, this.nowMs(), await this.deps.retentionMs());
   }
 }

@@ -1,0 +1,37 @@
+// Which retention period a continuous backup uses after a restart or a restore with other flags.
+import { beforeEach, expect, test } from "vitest";
+import { dayMs, TestBucket } from "./backup-bucket.js";
+import { cleanUpFromHere } from "./clean-up.js";
+
+beforeEach(cleanUpFromHere);
+
+test.each(["restart", "corvo restore", "--restore-if-empty"])(
+  "the last --backup-retention applies after %s without the flag, until a shorter one is given",
+  async (how) => {
+    const bucket = new TestBucket();
+    const startMs = bucket.clock.nowMs();
+    const oldestDay = async () => Math.round(((await bucket.periods())[0].fromMs - startMs) / dayMs);
+    const { dir, stop } = await bucket.serve();
+    await stop();
+    const first = await bucket.serve({ "backup-retention": "30d" }, { dir });
+    for (const ms of [1000, 5 * dayMs, 1000, 10 * dayMs, 1000]) await first.advance(ms);
+    await first.stop();
+
+    const second = await (how === "--restore-if-empty"
+      ? bucket.serve({ "restore-if-empty": "true" })
+      : bucket.serve({}, how === "restart" ? { dir } : { dir: (await bucket.restore()).dir }));
+    for (const ms of [1000, 3_600_000, 3_600_000]) await second.advance(ms);
+    expect(await oldestDay()).toBe(0);
+    expect((await second.rest.get("cluster/status")).json.setting_differences).toMatchObject([
+      { flag: "backup-retention", effective: "30d" },
+    ]);
+    await second.stop();
+
+    const third = await bucket.serve({ "backup-retention": "7d" }, { dir: second.dir });
+    await third.advance(1000);
+    expect(await oldestDay()).toBe(5);
+    await third.stop();
+    const fourth = await bucket.serve({}, { dir: second.dir });
+    expect((await fourth.rest.get("cluster/status")).json.setting_differences ?? []).toEqual([]);
+  },
+);
