@@ -75,7 +75,8 @@ function withLaterFormat(): Parts {
     const body = Buffer.from(JSON.stringify({ ...meta, serverVersion: "9.0.0" }));
     return Buffer.concat([header, encodeRecord(seedOf(header), 48, 0, body, seedOf(header)).bytes]);
   });
-  for (const path of objectsOf(parts))
+  // Claims and status objects keep their format in all later versions.
+  for (const path of objectsOf(parts).filter((path) => !/\/(timelines|status)\//.test(path)))
     edit(path, (bytes) => {
       bytes.write(format.toString(36), 7);
       bytes.writeUInt32LE(crc32(bytes.subarray(0, 48)), 48);
@@ -105,7 +106,7 @@ describe.each([
   {
     name: "before the first release",
     make: prerelease,
-    says: `too new for .*: (a version before 0.5.0|Corvo 0.4.0) wrote it with storage format 1, ${supported} storage format ${formats.storage}`,
+    says: `too new for .*: (a version before 0.5.0|Corvo 0.4.0) wrote it with (storage|backup catalog) format 1, ${supported} (storage format ${formats.storage}|backup catalog format ${formats.backupCatalog})`,
     hint: "open it with the version that wrote it, export",
   },
   {
@@ -141,8 +142,8 @@ describe.each([
       `verify ${backup}`,
       `verify ${bucket}`,
       `undelete ${backup} --cluster-id ${clusterId} --queue mail --yes --server ${live.url}`,
-      // A list of the backups reads nothing that depends on the engine level.
-      ...(make === withLaterLevel
+      // A list of the backups reads nothing that a later version can change.
+      ...(make !== prerelease
         ? []
         : [`backup list ${bucket}`, `undelete ${bucket} --queue mail --since 1h --yes --server ${live.url}`]),
     ];

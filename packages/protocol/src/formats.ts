@@ -10,8 +10,14 @@ export const corvoVersion = "0.5.0";
 
 /** Changes to the engine's state and commands do not need a new format. They need a new `engineLevel` (see `entry.ts`). */
 export const formats = {
-  /** All files of a data directory, backup files, and the objects of a continuous backup. */
+  /** All files of a data directory, backup files, and the bases and the log in a continuous backup. */
   storage: 2,
+  /**
+   * The claims and status objects of a continuous backup. Never raise this version: these objects keep their header and
+   * encryption, and only gain fields that an older version can ignore. Every restore reads all of them, so one object
+   * of a later format would keep an older version from restoring even its own history.
+   */
+  backupCatalog: 2,
   /** The envelope of a log entry. */
   logEntry: 1,
   /** Everything on the peer port: the handshake, Raft's messages, and copies of snapshots and archive records. */
@@ -21,6 +27,15 @@ export const formats = {
   /** The CLI's `config.yaml` and `sign-ins.json`. A file without the field `format` has format 1. */
   cliSettings: 1,
 } as const;
+
+/** Every chunk of a snapshot starts with the bytes `CVS2`. Later formats keep them, and differ by their engine level. */
+export const snapshotMagic = 0x32535643;
+
+/** Returns the engine level in the first chunk of a snapshot, or undefined if the bytes are not such a chunk. */
+export function levelOfSnapshot(chunk: Uint8Array): number | undefined {
+  const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
+  return chunk.length >= 16 && view.getUint32(0, true) === snapshotMagic ? view.getUint32(12, true) : undefined;
+}
 
 const firstRelease = "0.5.0";
 
@@ -64,6 +79,7 @@ export class OtherVersion extends Error {
 
 const units = {
   storage: "storage format",
+  backupCatalog: "backup catalog format",
   logEntry: "log entry format",
   peerProtocol: "cluster protocol",
   export: "export format",

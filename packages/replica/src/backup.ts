@@ -411,6 +411,7 @@ async function* chunksOfCut(engine: Engine): AsyncIterable<Uint8Array> {
 /** Writes the state from which the restored server starts. */
 async function writeRestored(engine: Engine, storage: Storage, fenceFloor: number, clusterId: string): Promise<void> {
   engine.restoredFromBackup(fenceFloor, clusterId);
+  await storage.noteEngineLevel(engine.level);
   const cut = engine.cut();
   const writer = await storage.snapshots.create({
     index: engine.appliedIndex,

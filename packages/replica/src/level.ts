@@ -36,14 +36,17 @@ export class Level {
   constructor(
     private readonly engine: Engine,
     readonly known: Levels = buildLevels,
+    private readonly isKept = false,
   ) {}
 
   /**
    * Sets the level that a new leader writes. Call it once the entries of all earlier leaders have been applied. A node
-   * without peers uses its highest level at once, because it has no other upgrades to wait for.
+   * without peers uses its highest level at once, because it has no other upgrades to wait for, unless the option
+   * `keepsLevel` is set.
    */
   begin(raft: Pick<RaftNode, "id" | "nodes">): void {
-    this.written = otherNodes(raft, this.engine).length === 0 ? this.known.max : this.engine.level;
+    const rises = !this.isKept && otherNodes(raft, this.engine).length === 0;
+    this.written = rises ? this.known.max : this.engine.level;
   }
 
   /**

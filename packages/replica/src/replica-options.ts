@@ -47,6 +47,8 @@ export interface ReplicaOptions {
   pauseMsMin?: number;
   /** The engine levels that this version supports. The default is `buildLevels`. */
   levels?: Levels;
+  /** Whether a node without peers stays at the engine level of its data. By default, it moves to its highest level. */
+  keepsLevel?: boolean;
   /**
    * Called when a fetch has left out a job because one of its values was unreadable. The replica ends the job's lease.
    */

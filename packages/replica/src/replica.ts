@@ -99,7 +99,7 @@ export class Replica {
       this.calls.propose();
       this.membershipChanged();
     };
-    this.level = new Level(engine, options.levels);
+    this.level = new Level(engine, options.levels, options.keepsLevel);
     const beforeProposal = (): void => this.level.begin(this.raft as RaftNode);
     this.leadership = new Leadership(engine, clock, { add, beforeProposal, onConfirmed });
     this.handingOver = new HandOver(clock, () => this.isDrained, this.leadership, add);

@@ -167,6 +167,7 @@ async function replayed(stores: Storage, shards: number): Promise<Engine> {
     nodes: [identity.nodeId],
     shard: identity.shard,
     shards,
+    keepsLevel: true,
     eventsKept: 1024,
     snapshotThresholdEntries: Number.POSITIVE_INFINITY,
     snapshotLogBytesMin: 0,

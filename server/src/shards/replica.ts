@@ -68,6 +68,7 @@ export async function startReplica(
     hashSeed: Number.parseInt(stores.identity.salt.slice(0, 7), 16),
     calendar,
     levels: options.levels,
+    keepsLevel: options.inspect,
     diskPressure: () => stores.space.pressure !== "none",
     freeDisk: recentFreeSpace(options.dataDir, options.clock),
     logRoomBytes: () => stores.log.roomBytes,

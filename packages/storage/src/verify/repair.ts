@@ -1,5 +1,6 @@
 // The repairs of `corvo verify --repair`. None of them can lose acknowledged data.
 
+import { corvoVersion } from "@corvo/protocol/formats";
 import { replaceFooter } from "../archive/footer.js";
 import type { ArchiveScan } from "../archive/scan.js";
 import { type Disk, writeWholeFile } from "../disk/disk.js";
@@ -13,8 +14,8 @@ import type { VerifyProblem } from "./report.js";
 export class Repairer {
   constructor(private readonly disk: Disk) {}
 
-  async identity(problem: VerifyProblem, identity: DirectoryIdentity): Promise<void> {
-    await writeWholeFile(this.disk, "identity", encodeIdentity(identity));
+  async identity(problem: VerifyProblem, identity: DirectoryIdentity, engineLevel: number): Promise<void> {
+    await writeWholeFile(this.disk, "identity", encodeIdentity(identity, { engineLevel, writtenBy: corvoVersion }));
     done(problem, "restored from the headers of the log segments");
   }
 

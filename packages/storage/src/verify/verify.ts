@@ -2,6 +2,7 @@
 // what to do.
 
 import { engineLevel } from "@corvo/protocol";
+import { assertLevel } from "@corvo/protocol/formats";
 import { lockDirectory } from "../disk/directory-lock.js";
 import { type Disk, readWholeFile } from "../disk/disk.js";
 import { nodeDisk } from "../disk/node-disk.js";
@@ -14,6 +15,7 @@ import { Repairer } from "./repair.js";
 import { fromBackup, type VerifyProblem, type VerifyReport, withRepair } from "./report.js";
 import { reportOfShards, rootOf, shardDirectories } from "./shards.js";
 import { checkSnapshots, inspectSnapshots } from "./snapshots.js";
+import { storedLevel } from "./stored-level.js";
 
 export interface VerifyOptions {
   /**
@@ -121,7 +123,10 @@ async function checkIdentityFile(
           next: withRepair,
         };
   report.problems.push(problem);
-  if (restored !== undefined) await repairer?.identity(problem, restored);
+  if (restored === undefined) return undefined;
+  const level = await storedLevel(disk, restored);
+  assertLevel(level, engineLevel, "the data directory");
+  await repairer?.identity(problem, restored, level);
   return restored;
 }
 

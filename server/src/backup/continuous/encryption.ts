@@ -1,6 +1,6 @@
 // Compresses and encrypts the objects of a backup, in the thread pool.
 //
-// An object starts with a header: `CORVOBK` and a digit for the storage format (8 bytes), a random salt (32), a value that
+// An object starts with a header: `CORVOBK` and a digit for the format's version (8 bytes), a random salt (32), a value that
 // identifies the key (8), a CRC-32 of those (4), the version of Corvo that wrote it (32) and a CRC-32 of that (4). The checksums
 // tell a damaged header from a wrong key or another format. The rest is zstd inside AES-256-GCM, with a key and a nonce that
 // HKDF (RFC 5869) derives from the backup key and the salt. The object's path is authenticated too, so objects cannot be
@@ -13,7 +13,8 @@ import { assertFormat, corvoVersion, formats } from "@corvo/protocol/formats";
 import { objectBytesLimit } from "../../util/object-store.js";
 import { BackupError, ObjectDamaged } from "./errors.js";
 
-const format = Buffer.from(`CORVOBK${formats.storage.toString(36)}`);
+const formatOf = (path: string) => (/^(timelines|status)\//.test(path) ? "backupCatalog" : "storage");
+const magicOf = (path: string): Buffer => Buffer.from(`CORVOBK${formats[formatOf(path)].toString(36)}`);
 const [saltAt, keyIdAt, checksumAt, writerAt, writerChecksumAt, headerBytes] = [8, 40, 48, 52, 84, 88];
 /**
  * The size of zlib's output chunks, in bytes. zlib returns to the main thread after each chunk, and with the default of
@@ -27,7 +28,7 @@ const chunkSize = 256 * 1024;
 const compression = { [constants.ZSTD_c_compressionLevel]: 1 };
 
 async function derive(backupKey: Uint8Array, salt: Uint8Array, path: string) {
-  const bytes = Buffer.from(hkdfSync("sha256", backupKey, salt, format, 52));
+  const bytes = Buffer.from(hkdfSync("sha256", backupKey, salt, magicOf(path), 52));
   return {
     key: await subtle.importKey("raw", bytes.subarray(0, 32), "AES-GCM", false, ["encrypt", "decrypt"]),
     cipher: { name: "AES-GCM", iv: bytes.subarray(32, 44), additionalData: Buffer.from(path) },
@@ -38,7 +39,7 @@ async function derive(backupKey: Uint8Array, salt: Uint8Array, path: string) {
 export async function encrypt(backupKey: Uint8Array, path: string, content: Uint8Array): Promise<Uint8Array> {
   const salt = randomBytes(keyIdAt - saltAt);
   const { key, cipher, keyId } = await derive(backupKey, salt, path);
-  const header = Buffer.concat([format, salt, keyId], headerBytes);
+  const header = Buffer.concat([magicOf(path), salt, keyId], headerBytes);
   header.writeUInt32LE(crc32(header.subarray(0, checksumAt)), checksumAt);
   header.write(corvoVersion, writerAt, writerChecksumAt - writerAt);
   header.writeUInt32LE(crc32(header.subarray(writerAt, writerChecksumAt)), writerChecksumAt);
@@ -61,7 +62,8 @@ export async function decrypt(backupKeys: readonly Uint8Array[], path: string, o
   const writtenBy = isIntact(writerAt, writerChecksumAt)
     ? header.toString("utf8", writerAt, writerChecksumAt).replaceAll("\0", "")
     : undefined;
-  assertFormat("storage", Number.parseInt(header.toString("latin1", saltAt - 1, saltAt), 36), "the backup", writtenBy);
+  const version = Number.parseInt(header.toString("latin1", saltAt - 1, saltAt), 36);
+  assertFormat(formatOf(path), version, "the backup", writtenBy);
   if (writtenBy === undefined) damaged();
   for (const backupKey of backupKeys) {
     const { key, cipher, keyId } = await derive(backupKey, header.subarray(saltAt, keyIdAt), path);

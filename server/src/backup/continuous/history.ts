@@ -68,7 +68,8 @@ export interface LogContent {
 
 /**
  * The content of a shard's status object, which records how far the backup reaches. `index` and `timeMs` are the latest
- * point that can be restored. `index` is 0 until the first base backup has been uploaded.
+ * point that can be restored. `index` is 0 until the first base backup has been uploaded. This object may only gain
+ * fields (see `formats.backupCatalog`).
  */
 export interface Status extends Moment {
   writtenMs: number;

@@ -1,9 +1,9 @@
 // The format of snapshots: a header, a stream of objects, the pages of all tables, and the texts of the arena.
 
+import { snapshotMagic } from "@corvo/protocol/formats";
 import { ensure } from "../tables/invariant.js";
 
-/** Every chunk starts with the bytes `CVS2`. Later formats keep this magic number, and differ by their engine level. */
-export const snapshotMagic = 0x32535643;
+export { snapshotMagic };
 
 /**
  * The kinds of chunks, in the order in which they appear. A chunk starts with the magic number, its kind, and two
