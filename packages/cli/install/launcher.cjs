@@ -5,9 +5,9 @@
 //
 // The launcher itself must work on a Node as old as Node 20.
 const { spawn } = require("node:child_process");
-const { existsSync, readFileSync } = require("node:fs");
+const { accessSync, constants: fileModes, existsSync, readFileSync } = require("node:fs");
 const { constants } = require("node:os");
-const { join } = require("node:path");
+const { dirname, join } = require("node:path");
 const platforms = require("./platforms.json");
 
 const forwardedSignals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT", "SIGUSR2"];
@@ -20,7 +20,27 @@ module.exports = function launch(program) {
   else runExecutable(executable, program);
 };
 
+/** Exits with an error unless the executable has the launcher's version and may be run. */
+function checkExecutable(executable) {
+  const [own, found] = [__dirname, dirname(executable)].map((folder) => require(join(folder, "package.json")).version);
+  if (found !== own)
+    fail(
+      `@corvo/cli has version ${own}, but its executable ${executable} has version ${found}.`,
+      `Install @corvo/cli again, or install @corvo/cli-${platformName}@${own}.`,
+    );
+  // A failure of `process.execve` cannot be caught, because it aborts the process.
+  try {
+    accessSync(executable, fileModes.X_OK);
+  } catch (error) {
+    fail(
+      `Cannot start ${executable}, because it is not executable (${error.code}).`,
+      "Run chmod +x on that file, or install @corvo/cli again. Its file system must not be mounted with noexec.",
+    );
+  }
+}
+
 function runExecutable(executable, program) {
+  checkExecutable(executable);
   const args = process.argv.slice(2);
   // From Node 22.15 on, the executable can replace this process, and then it receives every signal directly.
   process.execve?.(executable, [program, ...args], process.env);
