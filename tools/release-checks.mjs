@@ -27,17 +27,18 @@ export function checkCheckout(version, cwd = root) {
   return [...problems, ...checkProofs(version, cwd)];
 }
 
-/** A proof counts only if it ran on a commit that contains the last change to the version's recorded data. */
+/** A proof counts only if it ran on a clean checkout that contains the last change to the version's recorded data. */
 function checkProofs(version, cwd) {
   const frozen = git(cwd, "log", "-1", "--format=%h", "--", `conformance/releases/${version}`);
   if (frozen === "")
     return [`The data of ${version} is not recorded. Run npm run record:release, and commit the result.`];
   const containsFrozen = (commit) =>
-    spawnSync("git", ["merge-base", "--is-ancestor", frozen, commit.replace(/-dirty$/, "")], { cwd }).status === 0;
+    !commit.endsWith("-dirty") &&
+    spawnSync("git", ["merge-base", "--is-ancestor", frozen, commit], { cwd }).status === 0;
   const unproven = findUnprovenParts(JSON.parse(readFileSync(join(cwd, recordsPath), "utf8")), containsFrozen);
   if (unproven.length === 0) return [];
   const since = `since commit ${frozen} froze the data of ${version}`;
-  return [`Some proofs have not passed ${since}. Run npm run prove -- ${unproven.join(" ")}`];
+  return [`Some proofs have not passed on a clean checkout ${since}. Run npm run prove -- ${unproven.join(" ")}`];
 }
 
 /** `npm run lint` protects only what is in the baseline, so the baseline must have the whole API of the release. */

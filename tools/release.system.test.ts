@@ -8,8 +8,8 @@ import { helm } from "../conformance/deploy/programs.js";
 import {
   checksumsOf,
   dockerfileForPackages,
+  emptyReleaseFolder,
   packOperatorFiles,
-  prepareRelease,
   releaseNotes,
 } from "./pack/release.mjs";
 
@@ -65,6 +65,9 @@ test("every proof must have passed on a commit that contains the version's recor
     api: undefined,
   });
   expect(checkCheckout("0.5.0", cwd)).toEqual([expect.stringMatching(/npm run prove -- faults soak raft api$/)]);
+
+  recordPasses(frozen, { soak: { commit: `${frozen}-dirty`, result: "passed" } });
+  expect(checkCheckout("0.5.0", cwd)).toEqual([expect.stringMatching(/npm run prove -- soak$/)]);
 
   recordPasses(frozen);
   commit("conformance/releases/0.5.0/formats.txt", "2");
@@ -161,11 +164,24 @@ test("a failure stops the release, and its error lists the commands that are lef
   expect(ran).toEqual(["one", "two"]);
 });
 
-test("preparing leaves a folder with other files alone", async () => {
+test.each([
+  [["photo.jpg"]],
+  [["photo.jpg", "release.json"]],
+  [["alerts.yml/photo.jpg", "release.json"]],
+  [["alerts.yml"]],
+])("preparing leaves a folder with %j alone", (files) => {
   const folder = newFolder();
-  write(folder, "photo.jpg", "");
-  await expect(prepareRelease(folder, "abc")).rejects.toThrow("has files that are not a release");
-  expect(readdirSync(folder)).toEqual(["photo.jpg"]);
+  for (const file of files) write(folder, file, '{"version": "0.4.0", "commit": "abc"}');
+  expect(() => emptyReleaseFolder(folder)).toThrow("is not part of a release");
+  for (const file of files) expect(existsSync(join(folder, file))).toBe(true);
+});
+
+test("preparing replaces a release of another version, even an unfinished one", () => {
+  const folder = newFolder();
+  for (const file of ["release.json", "alerts.yml", "corvo-0.4.0-portable.tar.gz", "corvo-cli-0.4.0.tgz"])
+    write(folder, file, '{"version": "0.4.0", "commit": "abc"}');
+  emptyReleaseFolder(folder);
+  expect(readdirSync(folder)).toEqual([]);
 });
 
 test("the release notes are the newest entry of the changelog, without its line breaks", () => {

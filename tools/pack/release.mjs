@@ -1,6 +1,6 @@
 // Builds the folder of a release. It has no subfolders, because each file becomes a download of a GitHub release.
 import { createHash } from "node:crypto";
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { root, run, step } from "../lib.mjs";
 import { checksumsFile, manifestFile, notesFile, registryFilesOf } from "../release-steps.mjs";
@@ -24,12 +24,36 @@ const operatorFiles = [
   { name: "grafana-dashboard.json", source: "deploy/grafana/corvo.json", about: "The dashboard for Grafana" },
 ];
 
+/** Returns the names of all files in a release of the version `released`. */
+function filesOfRelease(released) {
+  const ofThisVersion = [
+    ...[...Object.keys(platforms), "portable"].map(archiveOf),
+    ...Object.keys(platforms).map(sbomOf),
+    ...Object.values(registryFilesOf(version)).flat(),
+    chartFile,
+    siteFile,
+  ];
+  const versioned = ofThisVersion.map((file) => basename(file).replace(version, released));
+  return [...versioned, ...operatorFiles.map(({ name }) => name), manifestFile, notesFile, checksumsFile];
+}
+
+/** Creates `folder`, or deletes the earlier release in it. If it has anything else, this throws and deletes nothing. */
+export function emptyReleaseFolder(folder) {
+  mkdirSync(folder, { recursive: true });
+  const entries = readdirSync(folder, { withFileTypes: true });
+  const manifest = entries.find((entry) => entry.name === manifestFile && entry.isFile());
+  const released =
+    manifest && /"version": "([\d.]+)",\s*"commit"/.exec(readFileSync(join(folder, manifestFile), "utf8"));
+  const known = released ? filesOfRelease(released[1]) : [];
+  const other = entries.find((entry) => !entry.isFile() || !known.includes(entry.name));
+  if (other !== undefined)
+    throw new Error(`${join(folder, other.name)} is not part of a release\nhint:  pass an empty or new folder to --to`);
+  for (const { name } of entries) rmSync(join(folder, name));
+}
+
 /** Writes a release of a checkout that is already built to `folder`, replacing an earlier release there. */
 export async function prepareRelease(folder, commit) {
-  if (existsSync(folder) && readdirSync(folder).length > 0 && !existsSync(join(folder, manifestFile)))
-    throw new Error(`${folder} has files that are not a release\nhint:  pass an empty or new folder to --to`);
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
+  emptyReleaseFolder(folder);
   writeJson(join(folder, manifestFile), { version, commit });
   writeFileSync(join(folder, notesFile), releaseNotes());
   await packOperatorFiles(folder);
