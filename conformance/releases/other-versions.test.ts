@@ -62,9 +62,18 @@ function changeIdentity(path: string, changes: object): void {
 const objectsOf = ({ root }: Parts): string[] =>
   Object.keys(readTree(root)).flatMap((path) => (/^bucket\/.*[^/]$/.test(path) ? join(root, path) : []));
 
+const flagsOf = ({ bucket }: Parts) => ({
+  ...withoutSearch,
+  "admin-password": "p",
+  "backup-url": bucket,
+  "backup-key": backupKey,
+});
+
 /** Makes the newest recording look as if Corvo 9.0.0 had written it in the next storage format. */
-function withLaterFormat(): Parts {
+async function withLaterFormat(): Promise<Parts> {
   const parts = newest();
+  // Without a clean shutdown, --restore-if-empty would first wait a minute for the recorded server to fall silent.
+  await (await serve(flagsOf(parts), parts.data)).stop();
   const format = formats.storage + 1;
   changeIdentity(join(parts.data, "identity"), { format, writtenBy: "9.0.0" });
   edit(parts.backup, (bytes) => {
@@ -90,8 +99,7 @@ function withLaterFormat(): Parts {
 async function withLaterLevel(): Promise<Parts> {
   const parts = newest();
   const levels = { max: engineLevel + 1, neededBy: () => 1, waitMs: 0 };
-  const flags = { ...withoutSearch, "admin-password": "p", "backup-url": parts.bucket, "backup-key": backupKey };
-  const server = await serve(flags, parts.data, { levels });
+  const server = await serve(flagsOf(parts), parts.data, { levels });
   await server.rest.with({ "X-API-Key": "p" }).add("mail");
   const response = await fetch(`${server.url}/api/v1/admin/backup?format=archive`, { headers: { "X-API-Key": "p" } });
   writeFileSync(parts.backup, await response.bytes());
