@@ -62,9 +62,18 @@ function changeIdentity(path: string, changes: object): void {
 const objectsOf = ({ root }: Parts): string[] =>
   Object.keys(readTree(root)).flatMap((path) => (/^bucket\/.*[^/]$/.test(path) ? join(root, path) : []));
 
+const flagsOf = ({ bucket }: Parts) => ({
+  ...withoutSearch,
+  "admin-password": "p",
+  "backup-url": bucket,
+  "backup-key": backupKey,
+});
+
 /** Makes the newest recording look as if Corvo 9.0.0 had written it in the next storage format. */
-function withLaterFormat(): Parts {
+async function withLaterFormat(): Promise<Parts> {
   const parts = newest();
+  // Without a clean shutdown, --restore-if-empty would first wait a minute for the recorded server to fall silent.
+  await (await serve(flagsOf(parts), parts.data)).stop();
   const format = formats.storage + 1;
   changeIdentity(join(parts.data, "identity"), { format, writtenBy: "9.0.0" });
   edit(parts.backup, (bytes) => {
@@ -75,7 +84,8 @@ function withLaterFormat(): Parts {
     const body = Buffer.from(JSON.stringify({ ...meta, serverVersion: "9.0.0" }));
     return Buffer.concat([header, encodeRecord(seedOf(header), 48, 0, body, seedOf(header)).bytes]);
   });
-  for (const path of objectsOf(parts))
+  // Claims and status objects keep their format in all later versions.
+  for (const path of objectsOf(parts).filter((path) => !/\/(timelines|status)\//.test(path)))
     edit(path, (bytes) => {
       bytes.write(format.toString(36), 7);
       bytes.writeUInt32LE(crc32(bytes.subarray(0, 48)), 48);
@@ -89,8 +99,7 @@ function withLaterFormat(): Parts {
 async function withLaterLevel(): Promise<Parts> {
   const parts = newest();
   const levels = { max: engineLevel + 1, neededBy: () => 1, waitMs: 0 };
-  const flags = { ...withoutSearch, "admin-password": "p", "backup-url": parts.bucket, "backup-key": backupKey };
-  const server = await serve(flags, parts.data, { levels });
+  const server = await serve(flagsOf(parts), parts.data, { levels });
   await server.rest.with({ "X-API-Key": "p" }).add("mail");
   const response = await fetch(`${server.url}/api/v1/admin/backup?format=archive`, { headers: { "X-API-Key": "p" } });
   writeFileSync(parts.backup, await response.bytes());
@@ -105,7 +114,7 @@ describe.each([
   {
     name: "before the first release",
     make: prerelease,
-    says: `too new for .*: (a version before 0.5.0|Corvo 0.4.0) wrote it with storage format 1, ${supported} storage format ${formats.storage}`,
+    says: `too new for .*: (a version before 0.5.0|Corvo 0.4.0) wrote it with (storage|backup catalog) format 1, ${supported} (storage format ${formats.storage}|backup catalog format ${formats.backupCatalog})`,
     hint: "open it with the version that wrote it, export",
   },
   {
@@ -141,8 +150,8 @@ describe.each([
       `verify ${backup}`,
       `verify ${bucket}`,
       `undelete ${backup} --queue mail --yes --server ${live.url} --api-key p`,
-      // A list of the backups reads nothing that depends on the engine level.
-      ...(make === withLaterLevel
+      // A list of the backups reads nothing that a later version can change.
+      ...(make !== prerelease
         ? []
         : [
             `backup list ${bucket}`,

@@ -67,7 +67,7 @@ export interface LogContent {
 /**
  * The content of the small file in the bucket that records how far a shard's continuous backup reaches. `index` (a Raft
  * log index) and `timeMs` are the latest point that can be restored. `index` is 0 until the first full backup has been
- * uploaded.
+ * uploaded. This object may only gain fields (see `formats.backupCatalog`).
  */
 export interface Status extends Moment {
   writtenMs: number;

@@ -7,13 +7,18 @@ import { type Period, ShardHistory, type Status } from "./history.js";
 
 /**
  * The record that reserves a timeline (a numbered backup history in the bucket) for one cluster. It is stored in the
- * object `timelines/NUMBER`.
+ * object `timelines/NUMBER`, and may only gain fields (see `formats.backupCatalog`).
  */
 export interface Claim {
   number: number;
   clusterId: string;
   shards: number;
   createdMs: number;
+  /**
+   * The retention period that the cluster last used, in milliseconds. It still applies if `--backup-retention` is
+   * omitted later, so that a forgotten flag does not delete history.
+   */
+  retentionMs: number;
   /**
    * Whether this server started by restoring the backup with `--restore-if-empty`. If so, it replaces the standalone
    * server that wrote the backup. That server becomes read-only when it sees this record in the bucket.
@@ -102,7 +107,8 @@ export async function readTimelines(bucket: Bucket): Promise<Timeline[]> {
 /**
  * Reserves the next timeline (a numbered part of the bucket that holds one cluster's backups) for this cluster.
  * Resolves to undefined if another cluster reserved that number first. Throws `HistoryDiffers` if the bucket shows that
- * another cluster has already replaced this one.
+ * another cluster has already replaced this one. The new timeline starts with the longest retention period of all
+ * timelines, because its server also deletes the objects of the earlier ones.
  */
 export async function claimNext(
   bucket: Bucket,
@@ -114,7 +120,8 @@ export async function claimNext(
   const formerClusterIds = last ? [...last.formerClusterIds, last.clusterId] : [];
   const number = (last?.number ?? 0) + 1;
   const earlier = Object.fromEntries(known.map(({ claim, writtenMs }) => [claim.number, writtenMs]));
-  await bucket.putJson(claimPath(number), { ...own, number, earlier, formerClusterIds }, true);
+  const retentionMs = Math.max(own.retentionMs, ...known.map(({ claim }) => claim.retentionMs));
+  await bucket.putJson(claimPath(number), { ...own, number, retentionMs, earlier, formerClusterIds }, true);
   // Read the record back to see which cluster has reserved this number for its backup history. Our cluster may own the
   // number even if our conditional write failed: another of its nodes may have written first, or our write may have
   // been retried after a lost response.
