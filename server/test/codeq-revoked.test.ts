@@ -135,7 +135,7 @@ test("the codeQ tokens of a deleted namespace stop working, also on an open stre
   });
   await rest.post("namespaces", { name: "acme" });
   await as("producer-of-acme").add("before");
-  const ready = { case: "ready", value: { commands: ["later"] } } as const;
+  const ready = { case: "ready" as const, value: { commands: ["later"] } };
   const next = codeOf((await streamOf("worker-of-acme", ready, `http://127.0.0.1:${streamPorts[0]}`)).next());
   await rest.delete("namespaces/acme");
   expect((await as("producer-of-acme").post("tasks", { command: "after", payload: 1 })).status).toBe(401);

@@ -144,7 +144,7 @@ test("a snapshot that the follower no longer needs counts as delivered, so that 
   const listener = await links.listen("127.0.0.1:0", () => ({ bytes() {}, closed() {} }));
   const reportSnapshot = vi.fn();
   const takeSnapshot: OpenedReplica["takeSnapshot"] = async (receive) => {
-    await Array.fromAsync((await receive({ segment: 1, offset: 0 }))!.transfer.chunks);
+    for await (const _chunk of (await receive({ segment: 1, offset: 0 }))!.transfer.chunks);
     return false;
   };
   const opened = {
