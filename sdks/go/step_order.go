@@ -405,14 +405,14 @@ func (e *execution) findBlockers(held *stepCall) (blockers []*corvov1.StepRecord
 	if len(blockers) == 0 {
 		return nil
 	}
-	start, since, mayHaveLost := held.decisive.GetAfterVersion(), lastPlace.version, false
+	start := held.decisive.GetAfterVersion()
 	for _, r := range e.records.byName { // other calls may already have removed them from e.expected
 		isMissing := !e.used[r.Name] && !isWithdrawn(r) && Reason(r.ErrorReason) != BranchAbandoned
-		if isMissing && (!isFinished(r) || r.FinishedVersion > start) && (place{r.AfterVersion, 0}).compare(held.place) < 0 {
-			since, mayHaveLost = min(since, r.AfterVersion), mayHaveLost || r.AfterVersion > start
+		if isMissing && r.AfterVersion > start && (place{r.AfterVersion, 0}).compare(held.place) < 0 {
+			return blockers
 		}
 	}
-	return slices.DeleteFunc(blockers, func(r *corvov1.StepRecord) bool { return !mayHaveLost || r.AfterVersion < since })
+	return nil
 }
 
 // timeForChildren returns how long a call still has to wait for a goroutine that may be about to take an earlier result from

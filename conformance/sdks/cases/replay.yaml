@@ -257,6 +257,53 @@
     - *firstWon
     - { taken: { event: ran, step: cancel }, gives: { count: 0 } }
 
+- name: "the winner of a race wins it again, although new code has added {what} in front of its slow read"
+  each:
+    - { what: a function, added: { step: added }, state: completed }
+    - { what: a sleep, added: { sleep: added, ms: 60000 }, state: open }
+  steps:
+    - work:
+        worker: =old
+        handlers:
+          - queue: =q
+            # This leaves the records of a race in which "remind" has finished during the read in front of "paid".
+            program: [{ step: remind }, { race: [[{ waitFor: paid }], [{ sleep: limit, ms: 60000 }]] }]
+    - { enqueue: { queue: =q, payload: 1 }, as: job }
+    - event: { event: ran, step: remind }
+    - recorded: { id: $job.id, name: limit, state: open }
+    - recorded: { id: $job.id, name: paid, state: open }
+    - *suspended
+    - *stop
+    - *stopped
+    - *pay
+    - advance: 60000
+    - recorded: { id: $job.id, name: limit, state: completed }
+    - work:
+        worker: =old
+        handlers:
+          - queue: =q
+            program:
+              - race: [[{ waitFor: paid }], &remindAndWait [{ step: remind }, { sleep: limit, ms: 60000 }]]
+                then: *shipOrCancel
+              - { waitFor: rest }
+    - recorded: { id: $job.id, name: rest, state: open }
+    - *suspended
+    - *stop
+    - *stopped
+    - signalJob: { id: $job.id, name: rest, value: null }
+    - work:
+        worker: =w
+        handlers:
+          - queue: =q
+            program:
+              - { race: [[$added, { pause: 20 }, { waitFor: paid }], *remindAndWait], then: *shipOrCancel }
+              - { waitFor: rest }
+    - recorded: { id: $job.id, name: added, state: $state }
+    - { job: { id: $job.id }, gives: { state: '/^(scheduled|completed)$/' }, eventually: true }
+    - advance: 60000
+    - *firstWon
+    - { taken: { event: ran, step: cancel }, gives: { count: 0 } }
+
 - name: parallel steps that both fail throw the same error in a replay
   steps:
     - work:

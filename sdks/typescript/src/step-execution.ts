@@ -72,6 +72,8 @@ export class Execution {
   private holds = 0;
   /** True once an inserted result has waited in vain, which shows that the code has changed. Later ones do not wait. */
   private hasAddedSteps = false;
+  /** True once that has also happened to a result whose step started before the overdue ones. */
+  private hasAddedEarlierSteps = false;
   private isDeliveryScheduled = false;
   private isCheckScheduled = false;
   private isRefreshing = false;
@@ -552,7 +554,7 @@ export class Execution {
     const { order, branches } = this;
     if (!order.overtakes(order.next!)) return order.next;
     const { lingerMs } = this;
-    const inserted = order.findInserted();
+    const inserted = order.findInserted(this.hasAddedEarlierSteps);
     if (inserted) {
       // A function that a crash had interrupted is inserted too, and must not overtake the branch that had beaten it.
       this.hasAddedSteps ||= !branches.mayArrive(insertedOverdueMs + lingerMs);
@@ -560,7 +562,13 @@ export class Execution {
     }
     // The slower branch may be running a step that new code has added, so we only time it while no step is running.
     if (this.busy > 0 && !this.replay.isOver) return void branches.stopWaiting();
-    if (branches.mayArrive(overdueMs + lingerMs) || this.haltForAddedStep()) return undefined;
+    if (branches.mayArrive(overdueMs + lingerMs)) return undefined;
+    const earlier = order.findInserted(true);
+    if (earlier) {
+      this.hasAddedSteps = this.hasAddedEarlierSteps = true;
+      return earlier;
+    }
+    if (this.haltForAddedStep()) return undefined;
     order.skipOverdue();
     return order.next;
   }

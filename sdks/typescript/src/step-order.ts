@@ -94,13 +94,15 @@ export class Order {
 
   /**
    * Call it when the next result has to wait. New code may have added a step to the branch that it waits for, which then
-   * needs that step's result first. Returns the earliest result that could be one.
+   * needs that step's result first. Returns the earliest result that could be one. A step that started before all due
+   * records counts only with `includesEarlier`. It is more often a rival, but may be followed by a slow read.
    */
-  findInserted(): Result | undefined {
+  findInserted(includesEarlier: boolean): Result | undefined {
     if (this.next?.place.inserted) return this.next;
     const since = this.due.reduce((min, { afterVersion }) => Math.min(min, afterVersion), Number.POSITIVE_INFINITY);
     return this.results.findLast(
-      (result) => result.place.inserted && result.place.afterVersion >= since && !isNewFailure(result),
+      (result) =>
+        result.place.inserted && (includesEarlier || result.place.afterVersion >= since) && !isNewFailure(result),
     );
   }
 
@@ -114,9 +116,8 @@ export class Order {
     const starts = this.due.filter((record) => endOf(record) > afterVersion).map((record) => record.afterVersion);
     const mayHaveLost = starts.some((start) => start > afterVersion && start < rankOf(next));
     if (!mayHaveLost || next.failure?.errorReason === "JOB_CANCELLED") return [];
-    const since = starts.reduce((min, start) => Math.min(min, start));
     const failed = this.results.filter((one) => one !== next && isNewFailure(one)).map((one) => one.failure!);
-    return [...open, ...failed].filter((one) => one.inserted && one.kind !== StepKind.RUN && one.afterVersion >= since);
+    return [...open, ...failed].filter((one) => one.inserted && one.kind !== StepKind.RUN);
   }
 
   /** Stops waiting for the records that are due, because the handler's code has changed. */

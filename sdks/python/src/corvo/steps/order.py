@@ -134,8 +134,7 @@ class Order:
         if not may_have_lost or (result.failure and result.failure.error_reason == "JOB_CANCELLED"):
             return []
         failed = [one.failure for *_, one in self._failures if one.failure and not (one is result or one.taken.done())]
-        added = (one for one in (*open_steps, *failed) if one.inserted and one.kind != pb.STEP_KIND_RUN)
-        return [one for one in added if one.after_version >= starts[0]]
+        return [one for one in (*open_steps, *failed) if one.inserted and one.kind != pb.STEP_KIND_RUN]
 
     def give_up(self, result: Result) -> None:
         """Stops waiting for the steps that started before this result, because the code seems to have lost them."""
