@@ -68,6 +68,8 @@ export class Model {
     private readonly platform: Platform,
     /** True if an operator has stopped the job at once, so that nothing was undone. */
     private readonly wasForced: boolean,
+    /** Reports whether a child has died of an error that names a step, which can stop its program at any point. */
+    private readonly hasFailedByName: (child: FinishedJob) => boolean,
   ) {}
 
   /** Returns the endings of a job's program that fit the job's final state and result. */
@@ -181,7 +183,9 @@ export class Model {
     const job = this.history.children.get(label);
     if (!job) return this.hasEffects(program) ? [] : this.stopped(setting, past);
     const own = { maxAttempts: childAttempts, mayBeCancelled: true };
-    const endings = this.platform.scriptsChildren ? [ending("returned", past)] : this.explain(program, job, own, past);
+    const ownEndings = () =>
+      this.hasFailedByName(job) ? this.sequence(program, own, past) : this.explain(program, job, own, past);
+    const endings = this.platform.scriptsChildren ? [ending("returned", past)] : ownEndings();
     return endings.flatMap(({ past: { time } }) => {
       const after = { ...past, time };
       const stopped = this.stopped(setting, past);

@@ -7,7 +7,18 @@ import type { Program } from "./programs.js";
 import { runInHelper } from "./runner.js";
 
 /** Add every later seed that has found a bug. */
-const seeds = [...seedsFrom(0, 151), ...seedsWithoutUndos, 965059, 965647, 966067, 793185, 793260, 793522];
+const seeds = [
+  ...seedsFrom(0, 151),
+  ...seedsWithoutUndos,
+  965059,
+  965647,
+  966067,
+  793185,
+  793260,
+  793522,
+  43006,
+  43830,
+];
 
 test.each(targets)("no program is silently wrong or stuck with $sdk on $place", { timeout: 600_000 }, (target) =>
   checkPrograms(target, seeds),

@@ -4,7 +4,7 @@ import type { Outcome } from "./runner.js";
 
 export const isFailure = ({ verdict }: Outcome): boolean => verdict.kind === "wrong" || verdict.kind === "stuck";
 
-/** Counts the verdicts, the interruptions, and the reasons of the programs that failed by name. */
+/** Counts the verdicts, the interruptions, and the reasons of the programs that failed by name or met a known limit. */
 export function summarize(title: string, outcomes: readonly Outcome[]): string {
   const count = (kind: string) => `${outcomes.filter(({ verdict }) => verdict.kind === kind).length} ${kind}`;
   const events = outcomes.flatMap(({ history }) => history.events);
@@ -19,10 +19,10 @@ export function summarize(title: string, outcomes: readonly Outcome[]): string {
     cancellations: /job is cancelled/,
     "changes of code": /code changes/,
   }).map(([name, pattern]) => `${events.filter((event) => pattern.test(event)).length} ${name}`);
-  const named = Map.groupBy(outcomes, ({ verdict }) => verdict.kind === "failed by name" && verdict.reason);
+  const named = Map.groupBy(outcomes, (one) => !isFailure(one) && "reason" in one.verdict && one.verdict.reason);
   named.delete(false);
   return [
-    `${title}: ${outcomes.length} programs, ${["right", "failed by name", "wrong", "stuck"].map(count).join(", ")}`,
+    `${title}: ${outcomes.length} programs, ${["right", "failed by name", "known limit", "wrong", "stuck"].map(count).join(", ")}`,
     `  ${happened.join(", ")}`,
     ...[...named].map(([reason, all]) => `  ${all.length} × ${reason} (such as seed ${all[0].scenario.seed})`),
   ].join("\n");

@@ -95,6 +95,25 @@ test("a race has one winner, and a cancelled loser does not start again", () => 
   expect(verdictOf(program, "slow ship lost | slow", shipped)).toMatch(/^wrong/);
 });
 
+test("a race may get another winner only from an added last step, and only if nothing after it was recorded", () => {
+  const added = step("audit", { moved: true });
+  const race = (winner: Program, ship = step("ship")): Program => [
+    { kind: "race", branches: [winner, [sleep]], sequels: [[ship], [step("cancel")]] },
+  ];
+  const cancelled = completed(JSON.parse('{"winner": 1, "value": [null], "then": ["cancel"]}'));
+  const changed = (program: Program, events: string, changedAt = 3) => {
+    const change = { kind: "added step", fromExecution: 2, program };
+    return verdictOf(race([paid]), events, { ...cancelled, changedAt }, { change });
+  };
+  expect(changed(race([paid, added]), "ship lost | cancel")).toMatch(/^known limit/);
+  expect(changed(race([paid, added]), "ship | cancel", 2)).toMatch(/^wrong/);
+  expect(changed(race([paid, added]), "| ship lost | cancel", 1)).toMatch(/^wrong/);
+  expect(changed(race([paid, added]), "ship lost | cancel | cancel")).toMatch(/^wrong/);
+  expect(changed(race([paid, added], step("ship", { attempts: 2 })), "ship lost | cancel")).toMatch(/^wrong/);
+  expect(changed(race([added, paid]), "ship lost | cancel")).toMatch(/^wrong/);
+  expect(changed([...race([paid]), added], "ship lost | cancel")).toMatch(/^wrong/);
+});
+
 test("a cancelled job has undone its steps, and has done nothing else since", () => {
   const program: Program = [
     { kind: "try", body: [step("charge"), paid, step("ship")], clause: "undo", handler: [step("refund")] },
@@ -158,6 +177,18 @@ test("an error excuses a job only if it names a step and nothing wrong has happe
   expect(dying("step1", "Something has changed.")).toMatch(/^wrong/);
   expect(dying("step2", 'Step "step2" has changed.')).toMatch(/^wrong/);
   expect(dying("step1!", "planned failure")).toBe("right");
+});
+
+test("a child may stop anywhere if its error names a step, but must be right until then", () => {
+  const child = { label: "child", program: [step("step1"), step("step2"), sleep] };
+  const dying = (events: string, error: string) =>
+    verdictOf([{ kind: "call", label: "call", child }], events, {
+      job: { state: "dead", error: "The child job has failed." },
+      children: new Map([["child", { state: "dead", error }]]),
+    });
+  expect(dying("step1", 'Step "step2" has changed.')).toMatch(/^failed by name/);
+  expect(dying("step1", "Something has changed.")).toMatch(/^wrong/);
+  expect(dying("step2 step1", 'Step "step2" has changed.')).toMatch(/^wrong/);
 });
 
 test("the seeds of the system test reach every kind of node and of change", () => {

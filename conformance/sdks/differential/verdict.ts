@@ -1,6 +1,6 @@
 // Decides whether a history keeps the promise of durable steps: a handler does the right thing, or fails with an error that
 // names the step.
-import type { History } from "./history.js";
+import { type FinishedJob, History } from "./history.js";
 import { canonical, Model, type Platform } from "./model.js";
 import {
   allNodes,
@@ -8,13 +8,16 @@ import {
   type Node,
   ownNodes,
   type Program,
+  partsOf,
   type Scenario,
   type Step,
   textOf,
 } from "./programs.js";
 import { findRollbackFault, hasStoppedRollback } from "./rollbacks.js";
 
-export type Verdict = { kind: "right" } | { kind: "failed by name" | "wrong" | "stuck"; reason: string };
+export type Verdict =
+  | { kind: "right" }
+  | { kind: "failed by name" | "known limit" | "wrong" | "stuck"; reason: string };
 
 /** The errors that the runner causes contain this word. */
 export const planned = "planned";
@@ -25,12 +28,42 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   if (fault) return { kind: "wrong", reason: fault };
   if (changedAt === undefined) return judgeProgram(scenario.program, scenario, history, platform);
   const verdict = judgeProgram(scenario.change!.program, scenario, history, platform);
+  if (verdict.kind !== "wrong") return verdict;
+  if (hasChangedUnrecordedWinner(scenario, history, platform))
+    return { kind: "known limit", reason: "added step: a race whose winner was not recorded has another winner" };
   // If the new code has only rolled the job back, the old code must explain how the job has failed.
   const hasOnlyUndone =
     job.state !== "completed" && hasRollback(history) && [...runs.values()].flat().every(({ at }) => at < changedAt);
-  return verdict.kind === "wrong" && hasOnlyUndone
-    ? judgeProgram(scenario.program, scenario, history, platform)
-    : verdict;
+  return hasOnlyUndone ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
+}
+
+/**
+ * Recognizes a known issue: new code has added a step at the end of a race's winner, and a crash has left the function after the
+ * race without a record. The records are then the same as if the added step had always been there and had lost the race, so no
+ * SDK can keep the winner. Everything apart from that function must still be right.
+ */
+function hasChangedUnrecordedWinner(scenario: Scenario, history: History, platform: Platform): boolean {
+  const { program } = scenario.change!;
+  const sequels = ownNodes(program).flatMap((node) =>
+    node.kind === "race" ? node.sequels.filter((_, i) => endsWithAddedStep(node.branches[i])) : [],
+  );
+  return sequels.some(([first]) => {
+    // The server learns of a function with an undo or its own attempts before it starts.
+    if (first?.kind !== "step" || first.undo || first.attempts) return false;
+    const runs = history.runsOf(first.label);
+    if (runs.length === 0 || runs.some(({ at, execution }) => at > history.changedAt! || !execution.lost)) return false;
+    const rest = Object.assign(new History(), history, { runs: new Map(history.runs) });
+    rest.runs.delete(first.label);
+    return judgeProgram(program, scenario, rest, platform).kind !== "wrong";
+  });
+}
+
+/** Reports whether a branch can end with a step that new code has added, so that no record follows that step. */
+function endsWithAddedStep(branch: Program): boolean {
+  const last = branch.findLast(({ kind }) => !["pause", "write", "gap"].includes(kind));
+  if (!last || last.kind === "step") return last?.moved === true;
+  if (last.kind === "race") return last.sequels.some(endsWithAddedStep);
+  return (last.kind === "try" && last.clause === "finally" ? [last.handler] : partsOf(last)).some(endsWithAddedStep);
 }
 
 const hasRollback = ({ undos, job }: History): boolean => undos.size > 0 || hasStoppedRollback(job);
@@ -42,11 +75,11 @@ function judgeProgram(program: Program, scenario: Scenario, history: History, pl
   if (job.state === "cancelled" && cancelledAt === undefined)
     return { kind: "wrong", reason: "The job is cancelled, although nobody has cancelled it." };
 
-  const model = new Model(history, platform, cancelledAt !== undefined && scenario.cancel!.force);
+  const failureOf = ({ error, hiddenError }: FinishedJob) => namedFailure(hiddenError ?? error, scenario);
+  const wasForced = cancelledAt !== undefined && scenario.cancel!.force;
+  const model = new Model(history, platform, wasForced, (child) => child.state === "dead" && !!failureOf(child));
   const setting = { maxAttempts: scenario.maxAttempts, mayBeCancelled: cancelledAt !== undefined };
-  const named = [job, ...history.children.values()]
-    .map(({ error, hiddenError }) => namedFailure(hiddenError ?? error, scenario))
-    .find(Boolean);
+  const named = [job, ...history.children.values()].map(failureOf).find(Boolean);
   // An error is no excuse for what has happened before it.
   const versions = [program, scenario.program];
   if (named && versions.some((version) => model.sequence(version, setting).length > 0))
