@@ -82,7 +82,8 @@ test("the agent's page shows each reply once, waits for approval, and stays with
   if (proving) await killWorkerAndLeader();
   await page.getByText("Waiting for approval").waitFor();
   if (proving) await killWorkerAndLeader();
-  const [question] = (await corvo.job(id)).holds;
+  // The page shows a question as soon as it is asked, but it becomes a hold only when the job is suspended.
+  const question = await until(async () => (await corvo.job(id)).holds.at(0));
   expect(question.reason).toBe("Refund $40.00 for order 1042?");
   await corvo.approve(id, { holdId: question.id });
   await page.getByText("Done").waitFor();
