@@ -172,3 +172,6 @@ export type OnError = (cause: unknown, where: string, requestId?: string) => voi
 /** Returns the error for a call whose caller has disconnected. */
 export const canceled = (): RpcError =>
   new RpcError("canceled", "", "The client cancelled the request before it finished.");
+
+/** The response header that tells a client about input that the server has ignored. */
+export const warningHeader = "Corvo-Warning";

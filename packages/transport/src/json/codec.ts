@@ -13,12 +13,11 @@ import {
   toJsonString,
 } from "@bufbuild/protobuf";
 import { limits, manyPartsRefusal } from "@corvo/protocol";
-import { type Call, canceled, RpcError, rejected } from "../calls/handler.js";
+import { type Call, canceled, RpcError, rejected, warningHeader } from "../calls/handler.js";
 import { checksUnknownFields, isStrictMethod } from "../descriptors/access.js";
 import { extensions } from "../descriptors/extensions.js";
 import { uncountedBytesMax } from "../limits/memory-budget.js";
 import { Turn } from "../limits/turn.js";
-import { warningHeader } from "../rest/ignored-input.js";
 import { convertInTurns } from "./conversion-queue.js";
 import { type DecodePart, decodeInParts, shortJsonBytesMax } from "./decode-in-parts.js";
 import { jsonSteps } from "./encode-in-steps.js";

@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:
 import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { DescMethod } from "@bufbuild/protobuf";
-import { type Call, RpcError } from "../calls/handler.js";
+import { type Call, RpcError, warningHeader } from "../calls/handler.js";
 import { requestIdHeader, sendContinue } from "../calls/http.js";
 import { OpenCall } from "../calls/open-calls.js";
 import { closeAfterEndStream, drain } from "../http/drain.js";
@@ -19,7 +19,7 @@ import { LongProtoToJson } from "./encode-long.js";
 import { errorText, plainErrorText, restError } from "./errors.js";
 import type { RestContext } from "./handler.js";
 import { dryRunHeader, logIndexHeader, serverTiming } from "./headers.js";
-import { type IgnoredInput, warningHeader } from "./ignored-input.js";
+import type { IgnoredInput } from "./ignored-input.js";
 import { announcedBytes, BodyReceiver } from "./receive-body.js";
 import { longRequestMessage, type RequestHead, requestMessage, shortBodyBytesMax } from "./request-message.js";
 import type { RestRoute } from "./routes.js";

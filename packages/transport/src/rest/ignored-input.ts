@@ -3,8 +3,6 @@
 // A strict method (see `isStrictMethod`) rejects unknown fields on every server.
 import { BodyError } from "./errors.js";
 
-export const warningHeader = "Corvo-Warning";
-
 /** A request may have thousands of unknown fields, and a header must stay short. */
 const listedMax = 5;
 
