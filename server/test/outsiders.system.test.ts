@@ -105,6 +105,7 @@ function samples({ name, fences }: Known, id: string): Record<string, JsonValue 
       ...all("SignalJobRequest.queue NextRunsRequest.cron SubscribeRequest.job_ids", undefined),
     ]),
     action: "cancel",
+    allow_empty: true,
     by: "queue",
     cron: "@hourly",
     fence: fences[id],

@@ -110,10 +110,10 @@ it("small frames that wait for the rest of their message count as objects", asyn
   raw.destroy();
 });
 
-it("the JSON text of a message counts while its stream is open, however little of it is known", async () => {
+it("the JSON text of a message counts while its stream is open, however short the decoded message is", async () => {
   served = await serve({ hot: false });
   const raw = await begin("/corvo.v1.WorkerService/StreamLifecycle", "application/grpc+json");
-  const message = envelope(Buffer.from(JSON.stringify({ unknown: "x".repeat(60_000) })));
+  const message = envelope(Buffer.from(`{${" ".repeat(60_000)}}`));
   for (let at = 0; at < message.length; at += 16_000) raw.write(frame(DATA, 0, 1, message.subarray(at, at + 16_000)));
   await raw.find(({ type }) => type === DATA);
   expect(served.listener.bufferedBytes).toBeGreaterThan(60_000 - uncountedBytesMax);

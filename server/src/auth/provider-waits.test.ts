@@ -48,7 +48,7 @@ const checkers: Record<string, (issuer: string) => (token: string, peer: string)
   },
   codeQ(issuer) {
     const producer = { type: "multi", providers: [{ type: "jwks", jwksUrl: issuer, issuer, audience: "" }] };
-    const guard = { providerWaits: fewWaits(), blocked: () => undefined };
+    const guard = { providerWaits: fewWaits(), blocked: () => undefined, directory: { refusalIfDeleted() {} } };
     const access = new CodeqAccess({ producer, rateLimit: {} } as never, Date.now, guard as never, {} as never);
     return (token, peer) =>
       access.authenticateStream("producer", token, { peer } as never).then(

@@ -41,7 +41,7 @@ class Idle {
     clock,
     options: { codeq: { defaultLeaseSeconds: 60 } },
     namespaces: { catchUp() {} },
-    guard: { checkAgain: () => {} },
+    guard: { checkAgain: () => {}, watch: () => () => {}, directory: { refusalIfDeleted: () => undefined } },
     codeqMemory: new CodeqMemory(() => ["worker"]),
     readTurns: { next: async () => {} },
     open: { waitingFetches: { enter: () => () => {} } },
