@@ -1,6 +1,5 @@
 import { EventEmitter, once } from "node:events";
 import { connect, constants } from "node:http2";
-import { type DescMethod, ScalarType } from "@bufbuild/protobuf";
 import { BinaryWriter, WireType } from "@bufbuild/protobuf/wire";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { scanJsonValue } from "@corvo/protocol";
@@ -10,18 +9,11 @@ import { serve } from "./harness.js";
 
 const { enqueue, subscribe, streamLifecycle } = WorkerService.method;
 const text = "x".repeat(100_000);
-
-/** Returns a request whose first string field holds `text`. */
-function messageOf({ input }: DescMethod): Buffer {
-  const { number } = input.fields.find((field) => field.scalar === ScalarType.STRING)!;
-  return Buffer.from(new BinaryWriter().tag(number, WireType.LengthDelimited).string(text).finish());
-}
-
-function envelopeOf(method: DescMethod): Buffer {
-  const enveloped = Buffer.concat([Buffer.alloc(5), messageOf(method)]);
-  enveloped.writeUInt32BE(enveloped.length - 5, 1);
-  return enveloped;
-}
+/** Field 2 takes short strings in the requests of all three methods, so the message repeats it. */
+const field = new BinaryWriter().tag(2, WireType.LengthDelimited).string(text.slice(0, 100)).finish();
+const message = Buffer.concat(Array(1000).fill(field));
+const enveloped = Buffer.concat([Buffer.alloc(5), message]);
+enveloped.writeUInt32BE(message.length, 1);
 
 type Work = (call: Call, out?: MessageSink) => Promise<void>;
 
@@ -61,17 +53,15 @@ async function sendAndLeave(hot: boolean, path: string, type: string, body: Buff
 
 const pathOf = (name: string): string => `/corvo.v1.WorkerService/${name}`;
 const streams = [true, false].flatMap((hot) =>
-  [subscribe, streamLifecycle].map(
-    (method) => [pathOf(method.name), "application/grpc", hot, envelopeOf(method)] as const,
-  ),
+  ["Subscribe", "StreamLifecycle"].map((name) => [pathOf(name), "application/grpc", hot, enveloped] as const),
 );
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
 it.each([
   ["/api/v1/enqueue", "application/json", true, Buffer.from(`{"queue":"q","payload":"${text}"}`)],
-  [pathOf("Enqueue"), "application/proto", true, messageOf(enqueue)],
-  [pathOf("Enqueue"), "application/proto", false, messageOf(enqueue)],
-  [pathOf("Enqueue"), "application/grpc", true, envelopeOf(enqueue)],
+  [pathOf("Enqueue"), "application/proto", true, message],
+  [pathOf("Enqueue"), "application/proto", false, message],
+  [pathOf("Enqueue"), "application/grpc", true, enveloped],
   ...streams,
 ] as const)("%s as %s, native: %s: a request counts until its handler has settled", async (path, type, hot, body) => {
   let settle = (): void => {};
