@@ -278,7 +278,7 @@ it("Corvo's JSON with states: finished jobs do not run again, scheduled ones kee
   json.jobs.push({ queue: "by-hand" }); // without a state
   const target = await serve(withoutSearch);
   const path = "admin/restore?state=pending,active,retrying,scheduled";
-  const warnings = ["earlier attempts", "concurrency limit", "paused here too"].map((words) =>
+  const warnings = ["earlier attempts", "paused here too", "gets that limit here too"].map((words) =>
     expect.stringContaining(words),
   );
   const answer = { status: "ok", restored_jobs: 5, skipped_jobs: 4, namespace: "default", warnings };
