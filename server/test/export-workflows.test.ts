@@ -205,7 +205,12 @@ it("a workflow that was edited into nonsense is rejected, and only an admin's im
   for (const role of ["operator", "app"]) {
     const { key_hash, api_key } = (await root.post("auth/keys", { name: role, role })).json;
     expect((await root.post(`auth/keys/${key_hash}/roles`, { role: "importer" })).status).toBe(200);
-    expect((await server.rest.with({ "x-api-key": api_key }).post("admin/restore", file)).status).toBe(403);
+    const importer = server.rest.with({ "x-api-key": api_key });
+    const plain = { queue: `plain-${role}` };
+    const { status, json } = await importer.post("admin/restore", { jobs: [plain, ...file.jobs] });
+    expect([status, json.field], role).toEqual([403, "jobs[1].workflow"]);
+    expect((await importer.post("admin/restore", { jobs: [plain] })).json.restored_jobs).toBe(1);
+    expect(await runnable(root, plain.queue)).toBe(1);
   }
   const forged = await fetch(`${server.url}/corvo.v1.WorkerService/Enqueue`, {
     method: "POST",

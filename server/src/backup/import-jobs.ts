@@ -162,6 +162,16 @@ function checkAccess(context: BackupDeps, caller: Caller, namespace: string): vo
     throw forbidden(`You only have access to the namespace ${who.namespace}.`);
 }
 
+/**
+ * Throws unless the caller is an admin of the whole server. Whoever writes a job's workflow can approve its questions,
+ * and can give its steps the idempotency keys of any other job.
+ */
+function checkMayImportWorkflow({ principal }: Caller, job: string): void {
+  if (!(principal instanceof Principal) || principal.overAll) return;
+  const message = `${job} has steps or signals, which can contain approvals. Only an admin of the default namespace can import such a job.`;
+  throw rejected("FORBIDDEN", message, { field: `${job}.workflow` });
+}
+
 /** Imports the planned jobs in batches. `check` first validates all batches, and `enqueue` then enqueues them. */
 class Import {
   constructor(
@@ -287,6 +297,7 @@ class Import {
       }
       if (isLimited) await this.waitForRateLimit();
       const request = await requests.of(job);
+      if (request.importedWorkflow !== undefined) checkMayImportWorkflow(this.caller, field);
       batch.jobs.push(request);
       batch.parts += (request.dependsOn?.length ?? 0) + (request.chain?.steps?.length ?? 0);
       batch.fields.push(field);
