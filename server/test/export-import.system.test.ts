@@ -158,7 +158,9 @@ it("an imported queue gets its limits, unless it has limits of its own", async (
 it("an import that stops halfway says that a second one would repeat jobs", async () => {
   const { target } = await servers();
   await target.post("queues/q/depth", { max: 500 });
-  const { json } = await target.post("admin/restore", { jobs: Array(501).fill({ queue: "q" }) });
+  const { status, json } = await target.post("admin/restore", { jobs: Array(501).fill({ queue: "q" }) });
+  // Clients retry the status of a full queue, which is 429.
+  expect([status, json.reason]).toEqual([409, "WRONG_STATE"]);
   expect(json.error).toMatch(/^The import stopped after it had added 500 jobs\. .*a second time.*jobs\[500\]/);
 });
 

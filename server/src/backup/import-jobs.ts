@@ -360,12 +360,16 @@ class Import {
   };
 }
 
-/** Tells the caller not to simply repeat an import that has failed after it added some jobs. */
+/**
+ * Tells the caller not to simply repeat an import that has failed after it added some jobs. Clients and proxies retry
+ * temporary errors by themselves, so every cause except a loss of access becomes `WRONG_STATE`.
+ */
 function stoppedHalfway({ code, reason, message, more }: RpcError, added: number): RpcError {
   const advice =
     "Importing the whole file again would run them a second time, unless they still hold a unique key or an idempotency key.";
   const text = `The import stopped after it had added ${added} jobs. ${advice} The cause was: ${message}`;
-  return new RpcError(code, reason, text, { ...more, retryAfterMs: undefined, restRetryAfter: undefined });
+  const hasLostAccess = code === "unauthenticated" || code === "permission_denied";
+  return hasLostAccess ? new RpcError(code, reason, text, more) : rejected("WRONG_STATE", text, { field: more.field });
 }
 
 /** Rewrites an error so that it names the job by its place in the file instead of its place in the batch. */
