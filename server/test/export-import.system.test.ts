@@ -149,6 +149,7 @@ it("an imported queue gets its limits, unless it has limits of its own", async (
   }
   await target.post("queues/own/concurrency", { max: 3 });
   expect((await target.post("admin/restore", (await exported(source)).json)).json.restored_jobs).toBe(2);
+  await target.post("admin/restore", { jobs: [], queues: [{ name: "default::own", max_concurrency: 9 }] });
   expect((await exported(target)).json.queues).toMatchObject([
     { name: "own", max_concurrency: 3, rate_limit: 5, rate_window_ms: 60_000 },
     { name: "new", max_concurrency: 1, rate_limit: 5, rate_window_ms: 60_000 },

@@ -204,13 +204,15 @@ class Import {
     const reads = this.shard.replica.engine.reads({ flags: 0, namespace: this.namespaceInLog });
     const limited = new Map<string, QueueRecord>();
     for (const queue of reads.eachQueue()) if (queue.maxConcurrency || queue.rateLimit) limited.set(queue.name, queue);
+    const prefix = `${this.namespace}::`;
     for await (const queue of file.given("queues")?.items() ?? []) {
       const fields = await queue.fields(queueFields);
       const [name, max, rate] = [fields.string("name"), fields.int32("max_concurrency"), fields.int32("rate_limit")];
       const { field } = queue;
+      const own = limited.get(name.startsWith(prefix) ? name.slice(prefix.length) : name);
       if (fields.given("paused")?.parsed() === true) yield { kind: "pause", request: { name }, field };
-      if (max && !limited.get(name)?.maxConcurrency) yield { kind: "concurrency", request: { name, max }, field };
-      if (rate && !limited.get(name)?.rateLimit)
+      if (max && !own?.maxConcurrency) yield { kind: "concurrency", request: { name, max }, field };
+      if (rate && !own?.rateLimit)
         yield { kind: "rate", request: { name, rate, windowMs: fields.int32("rate_window_ms") }, field };
     }
     for await (const item of file.given("paused_patterns")?.items() ?? []) {
