@@ -49,13 +49,15 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
   const mustUndo =
     hasRollback || job.state === JobState.dead || (job.state === JobState.cancelled && losesUndo(steps, options));
   const ofRollback = mustUndo ? rollbackRetryRefusal(id, steps, options) : undefined;
-  if (ofRollback !== undefined || keepSteps || force || continuesRollback(steps, options)) return ofRollback;
+  const needsOtherOptions = ofRollback !== undefined && ofRollback.field !== "force";
+  if (needsOtherOptions || keepSteps || force || continuesRollback(steps, options)) return ofRollback;
   if (fromStep !== "" || fromStart) {
     const isRepeated = selectRepeated(steps, options);
     const undos = abandonedUndos(steps, isRepeated, fromStep);
     const isContinued = selectContinued(job, steps, options);
     const kept = fromStart ? [] : keptUndoneWork(steps, (r) => isRepeated(r) || isContinued(r));
-    const ofUndos = undoRefusal([adviceOnUndos(id, undos), describeOvertakenChild(steps, isRepeated)], "force");
+    const ofUndos =
+      ofRollback ?? undoRefusal([adviceOnUndos(id, undos), describeOvertakenChild(steps, isRepeated)], "force");
     return kept.length === 0 ? ofUndos : keptWorkRefusal(id, kept, ofUndos);
   }
   const refusal = plainRetryRefusal(job, id, steps);
