@@ -1,5 +1,5 @@
 // Signals that reach a wait which has lost a race, with a real server, because they must arrive in the middle of a step.
-import { setTimeout } from "node:timers/promises";
+import { setImmediate } from "node:timers/promises";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { serveInRealTime } from "../../../server/test/harness.js";
 import { connect, type JobContext, Worker } from "./index.js";
@@ -75,7 +75,8 @@ test.each<[string, Program]>([
   [
     "waits in parallel with other steps",
     async (job, remind) => {
-      const listen = async () => setTimeout(10, await paid(job, "early"));
+      // The branch continues only in the next turn of the event loop, so its signal leads to no step right away.
+      const listen = async () => setImmediate(await paid(job, "early"));
       await Promise.all([listen(), job.sleep("day", 1).then(() => remind())]);
       await remind("second");
     },
