@@ -149,6 +149,7 @@ it("an imported queue gets its limits, unless it has limits of its own", async (
   }
   await target.post("queues/own/concurrency", { max: 3 });
   expect((await target.post("admin/restore", (await exported(source)).json)).json.restored_jobs).toBe(2);
+  await target.post("admin/restore", { jobs: [], queues: [{ name: "default::own", max_concurrency: 9 }] });
   expect((await exported(target)).json.queues).toMatchObject([
     { name: "own", max_concurrency: 3, rate_limit: 5, rate_window_ms: 60_000 },
     { name: "new", max_concurrency: 1, rate_limit: 5, rate_window_ms: 60_000 },
@@ -158,7 +159,9 @@ it("an imported queue gets its limits, unless it has limits of its own", async (
 it("an import that stops halfway says that a second one would repeat jobs", async () => {
   const { target } = await servers();
   await target.post("queues/q/depth", { max: 500 });
-  const { json } = await target.post("admin/restore", { jobs: Array(501).fill({ queue: "q" }) });
+  const { status, json } = await target.post("admin/restore", { jobs: Array(501).fill({ queue: "q" }) });
+  // Clients retry the status of a full queue, which is 429.
+  expect([status, json.reason]).toEqual([409, "WRONG_STATE"]);
   expect(json.error).toMatch(/^The import stopped after it had added 500 jobs\. .*a second time.*jobs\[500\]/);
 });
 

@@ -162,6 +162,16 @@ function checkAccess(context: BackupDeps, caller: Caller, namespace: string): vo
     throw forbidden(`You only have access to the namespace ${who.namespace}.`);
 }
 
+/**
+ * Throws unless the caller is an admin of the whole server. Whoever writes a job's workflow can approve its questions,
+ * and can give its steps the idempotency keys of any other job.
+ */
+function checkMayImportWorkflow({ principal }: Caller, job: string): void {
+  if (!(principal instanceof Principal) || principal.overAll) return;
+  const message = `${job} has steps or signals, which can contain approvals. Only an admin of the default namespace can import such a job.`;
+  throw rejected("FORBIDDEN", message, { field: `${job}.workflow` });
+}
+
 /** Imports the planned jobs in batches. `check` first validates all batches, and `enqueue` then enqueues them. */
 class Import {
   constructor(
@@ -194,13 +204,15 @@ class Import {
     const reads = this.shard.replica.engine.reads({ flags: 0, namespace: this.namespaceInLog });
     const limited = new Map<string, QueueRecord>();
     for (const queue of reads.eachQueue()) if (queue.maxConcurrency || queue.rateLimit) limited.set(queue.name, queue);
+    const prefix = `${this.namespace}::`;
     for await (const queue of file.given("queues")?.items() ?? []) {
       const fields = await queue.fields(queueFields);
       const [name, max, rate] = [fields.string("name"), fields.int32("max_concurrency"), fields.int32("rate_limit")];
       const { field } = queue;
+      const own = limited.get(name.startsWith(prefix) ? name.slice(prefix.length) : name);
       if (fields.given("paused")?.parsed() === true) yield { kind: "pause", request: { name }, field };
-      if (max && !limited.get(name)?.maxConcurrency) yield { kind: "concurrency", request: { name, max }, field };
-      if (rate && !limited.get(name)?.rateLimit)
+      if (max && !own?.maxConcurrency) yield { kind: "concurrency", request: { name, max }, field };
+      if (rate && !own?.rateLimit)
         yield { kind: "rate", request: { name, rate, windowMs: fields.int32("rate_window_ms") }, field };
     }
     for await (const item of file.given("paused_patterns")?.items() ?? []) {
@@ -287,6 +299,7 @@ class Import {
       }
       if (isLimited) await this.waitForRateLimit();
       const request = await requests.of(job);
+      if (request.importedWorkflow !== undefined) checkMayImportWorkflow(this.caller, field);
       batch.jobs.push(request);
       batch.parts += (request.dependsOn?.length ?? 0) + (request.chain?.steps?.length ?? 0);
       batch.fields.push(field);
@@ -349,12 +362,16 @@ class Import {
   };
 }
 
-/** Tells the caller not to simply repeat an import that has failed after it added some jobs. */
+/**
+ * Tells the caller not to simply repeat an import that has failed after it added some jobs. Clients and proxies retry
+ * temporary errors by themselves, so every cause except a loss of access becomes `WRONG_STATE`.
+ */
 function stoppedHalfway({ code, reason, message, more }: RpcError, added: number): RpcError {
   const advice =
     "Importing the whole file again would run them a second time, unless they still hold a unique key or an idempotency key.";
   const text = `The import stopped after it had added ${added} jobs. ${advice} The cause was: ${message}`;
-  return new RpcError(code, reason, text, { ...more, retryAfterMs: undefined, restRetryAfter: undefined });
+  const hasLostAccess = code === "unauthenticated" || code === "permission_denied";
+  return hasLostAccess ? new RpcError(code, reason, text, more) : rejected("WRONG_STATE", text, { field: more.field });
 }
 
 /** Rewrites an error so that it names the job by its place in the file instead of its place in the batch. */
