@@ -109,11 +109,6 @@ def before_call(context, case, kwargs):
     for values in (case.query, case.body):
         if isinstance(values, dict) and re.fullmatch(r"[1-9]\d{0,5}", str(values.get("min_index"))):
             values["min_index"] = 1
-    # A paused pattern such as `*` would stop the queues of all later cases.
-    if case.path.endswith("/{pattern}/pause") and isinstance(case.path_parameters, dict):
-        pattern = case.path_parameters.get("pattern")
-        if isinstance(pattern, str) and 0 < len(pattern) < 200:
-            case.path_parameters["pattern"] = f"paused.{pattern}"
     if not case.path.startswith("/api/v1/fetch") or not isinstance(case.body, dict):
         return
     if isinstance(case.body.get("timeout", 0), int | float | None):
@@ -125,3 +120,11 @@ def before_call(context, case, kwargs):
         for query in ("?all_namespaces=true", ""):
             requests.delete(f"{base}/api/v1/budgets/global/*{query}", headers=KEY, timeout=10)
         requests.post(f"{base}/api/v1/enqueue", json={"queue": queues[0]}, headers=KEY, timeout=10)
+
+
+@schemathesis.hook
+def after_call(context, case, response):
+    """Resumes a paused pattern, because one such as `*` would stop the queues of all later cases."""
+    if case.path.endswith("/{pattern}/pause") and response.status_code == 200:
+        url = re.sub(r"/pause(\?.*)?$", "/resume", response.request.url)
+        requests.post(url, json={}, headers=KEY, timeout=10).raise_for_status()

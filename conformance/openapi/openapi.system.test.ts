@@ -60,6 +60,15 @@ test("the document allows a step's write to report a handled failure, but not to
   expect(writes.map((write) => api.accepts(schema, { name: "ship", ...write }))).toEqual([true, false, true]);
 });
 
+test.each([
+  ["BackedUpJob", { job_id: `job_${"0".repeat(26)}` }, { state: "held" }, { state: null }],
+  ["SetWebhookRequest", { url: "https://example.com" }, { events: ["*", "dead", "gap"] }, { events: ["faild"] }],
+  ["UndeleteJobsRequest", {}, { copies: ["AAE="] }, { copies: ["not base64"] }],
+])("the document limits the values of a field in %s as the server does", (name, rest, valid, invalid) => {
+  const accepts = (field: Fields) => api.accepts({ $ref: `#/components/schemas/${name}` }, { ...rest, ...field });
+  expect([accepts(valid), accepts(invalid)]).toEqual([true, false]);
+});
+
 // The body of a restore is a backup, which has no schema.
 const operations = api.operations.filter(({ template }) => template !== "/api/v1/admin/restore");
 

@@ -1,5 +1,6 @@
 // Expresses each `corvo.options.v1.Format` as JSON Schema. The server accepts everything that matches these patterns,
 // and a little more, such as the duration `1h1h`.
+import { eventTypes } from "../../../gen/ts/src/corvo/event-types.ts";
 import { bulkActions } from "../../../packages/protocol/src/bulk.ts";
 import { limits } from "../../../packages/protocol/src/limits.ts";
 import { patterned } from "./limits.mjs";
@@ -51,6 +52,7 @@ const formats = {
   }),
   15: (required) => ({ pattern: patterned(queueScope, required) }),
   16: () => ({ pattern: patterned(countedField, true) }),
+  17: () => ({ enum: ["*", ...eventTypes, "gap"] }),
 };
 
 export const durationOrEmpty = { pattern: patterned(duration, false) };

@@ -4,7 +4,12 @@ import { isDeepStrictEqual } from "node:util";
 import { ScalarType } from "@bufbuild/protobuf";
 import { getComments } from "@bufbuild/protoplugin";
 import { isStrictMethod } from "../../../packages/transport/src/descriptors/access.ts";
-import { enumWord, restField, restFields } from "../../../packages/transport/src/descriptors/rest-rules.ts";
+import {
+  base64Pattern,
+  enumWord,
+  restField,
+  restFields,
+} from "../../../packages/transport/src/descriptors/rest-rules.ts";
 import { formatted } from "./formats.mjs";
 import { fieldRules, limited, mustBeGiven } from "./limits.mjs";
 import { excluded, needsSomeField, relations } from "./relations.mjs";
@@ -181,7 +186,8 @@ export class Schemas {
 
 const scalars = {
   [ScalarType.STRING]: { type: "string" },
-  [ScalarType.BYTES]: { type: "string", contentEncoding: "base64" },
+  // Validators treat `contentEncoding` as a mere annotation, so the rule needs a pattern too.
+  [ScalarType.BYTES]: { type: "string", contentEncoding: "base64", pattern: base64Pattern.source },
   [ScalarType.BOOL]: { type: "boolean" },
   [ScalarType.DOUBLE]: { type: "number", format: "double" },
   [ScalarType.FLOAT]: { type: "number", format: "float" },

@@ -107,7 +107,8 @@ type WatchRequest struct {
 	// Keeps a running count of the jobs that match this filter, returned as `new_jobs`. To count the jobs that are
 	// missing from a list on screen, set `created_after` to the time when you loaded the list.
 	NewJobs *SearchFilter `protobuf:"bytes,4,opt,name=new_jobs,json=newJobs,proto3" json:"new_jobs,omitempty"`
-	// Includes events in the updates. The filters and the starting position work as they do in `WorkerService.Subscribe`.
+	// Includes events in the updates. The filters and the starting position work as they do in `WorkerService.Subscribe`,
+	// but each list can have at most 100 entries.
 	Events *SubscribeRequest `protobuf:"bytes,5,opt,name=events,proto3" json:"events,omitempty"`
 	// The `log_index` from the last update that you received or from your last write. The first update is then at least
 	// that recent.
@@ -820,11 +821,11 @@ var File_corvo_v1_live_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_live_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/live.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/bulk.proto\x1a\x16corvo/v1/cluster.proto\x1a\x16corvo/v1/explain.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/search.proto\x1a\x14corvo/v1/stats.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x87\x02\n" +
-	"\fWatchRequest\x12+\n" +
-	"\x06topics\x18\x01 \x03(\x0e2\x13.corvo.v1.LiveTopicR\x06topics\x12\x17\n" +
-	"\ajob_ids\x18\x02 \x03(\tR\x06jobIds\x12!\n" +
-	"\bbulk_ids\x18\x03 \x03(\tB\x06\x8a\xb5\x18\x02@\x04R\abulkIds\x129\n" +
+	"\x13corvo/v1/live.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/bulk.proto\x1a\x16corvo/v1/cluster.proto\x1a\x16corvo/v1/explain.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/search.proto\x1a\x14corvo/v1/stats.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x9a\x02\n" +
+	"\fWatchRequest\x123\n" +
+	"\x06topics\x18\x01 \x03(\x0e2\x13.corvo.v1.LiveTopicB\x06\x8a\xb5\x18\x02h\x14R\x06topics\x12 \n" +
+	"\ajob_ids\x18\x02 \x03(\tB\a\x8a\xb5\x18\x03h\xc8\x01R\x06jobIds\x12#\n" +
+	"\bbulk_ids\x18\x03 \x03(\tB\b\x8a\xb5\x18\x04@\x04h\x14R\abulkIds\x129\n" +
 	"\bnew_jobs\x18\x04 \x01(\v2\x16.corvo.v1.SearchFilterB\x06\x8a\xb5\x18\x02P\x01R\anewJobs\x122\n" +
 	"\x06events\x18\x05 \x01(\v2\x1a.corvo.v1.SubscribeRequestR\x06events\x12\x1f\n" +
 	"\vafter_index\x18\x06 \x01(\x04R\n" +

@@ -32,7 +32,7 @@ type BackedUpJob struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The name of the job's queue.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The job's state. It is required.
+	// The job's state.
 	State JobState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.JobState" json:"state,omitempty"`
 	// When the job finished, in Unix milliseconds. It is not used for an unfinished job.
 	EndedMs       uint64 `protobuf:"varint,4,opt,name=ended_ms,json=endedMs,proto3" json:"ended_ms,omitempty"`
@@ -452,11 +452,11 @@ var File_corvo_v1_undelete_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_undelete_proto_rawDesc = "" +
 	"\n" +
-	"\x17corvo/v1/undelete.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x1cgoogle/api/annotations.proto\"\xf3\x01\n" +
+	"\x17corvo/v1/undelete.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x1cgoogle/api/annotations.proto\"\xfb\x01\n" +
 	"\vBackedUpJob\x12t\n" +
 	"\x06job_id\x18\x01 \x01(\tB]\x8a\xb5\x18Y@\x03X\x01`@\x92\x01\x10job_[0-9a-f]{26}\xaa\x01=Invalid job_id %: use job_ followed by 26 hexadecimal digits.R\x05jobId\x12\x1f\n" +
-	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xc0\x02R\x05queue\x12(\n" +
-	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateR\x05state\x12#\n" +
+	"\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xc0\x02R\x05queue\x120\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02X\x01R\x05state\x12#\n" +
 	"\bended_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\aendedMs\"j\n" +
 	"\x16FindMissingJobsRequest\x122\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x15.corvo.v1.BackedUpJobB\a\x8a\xb5\x18\x03h\xe8\aR\x04jobs\x12\x1c\n" +

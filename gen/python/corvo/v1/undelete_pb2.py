@@ -17,7 +17,7 @@ from corvo.v1 import job_pb2 as corvo_dot_v1_dot_job__pb2
 from google.api import annotations_pb2 as google_dot_api_dot_annotations__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x63orvo/v1/undelete.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x12\x63orvo/v1/job.proto\x1a\x1cgoogle/api/annotations.proto\"\xf3\x01\n\x0b\x42\x61\x63kedUpJob\x12t\n\x06job_id\x18\x01 \x01(\tB]\x8a\xb5\x18Y@\x03X\x01`@\x92\x01\x10job_[0-9a-f]{26}\xaa\x01=Invalid job_id %: use job_ followed by 26 hexadecimal digits.R\x05jobId\x12\x1f\n\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xc0\x02R\x05queue\x12(\n\x05state\x18\x03 \x01(\x0e\x32\x12.corvo.v1.JobStateR\x05state\x12#\n\x08\x65nded_ms\x18\x04 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x07\x65ndedMs\"j\n\x16\x46indMissingJobsRequest\x12\x32\n\x04jobs\x18\x01 \x03(\x0b\x32\x15.corvo.v1.BackedUpJobB\x07\x8a\xb5\x18\x03h\xe8\x07R\x04jobs\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x8c\x02\n\x17\x46indMissingJobsResponse\x12 \n\x07missing\x18\x01 \x03(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x07missing\x12 \n\x07\x65xpired\x18\x02 \x03(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x07\x65xpired\x12%\n\ncluster_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tclusterId\x12\x32\n\x11shard_log_indexes\x18\x04 \x03(\x04\x42\x06\x8a\xb5\x18\x02\x18\x01R\x0fshardLogIndexes\x12\x34\n\x12\x66ormer_cluster_ids\x18\x05 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x10\x66ormerClusterIds\x12\x1c\n\tlog_index\x18\xc0\x01 \x01(\x04R\x08logIndex\"\xa5\x01\n\x13UndeleteJobsRequest\x12\x1f\n\x06\x63opies\x18\x01 \x03(\x0c\x42\x07\x8a\xb5\x18\x03h\xe8\x07R\x06\x63opies\x12\x1f\n\x0bknown_index\x18\x02 \x01(\x04R\nknownIndex\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"k\n\x0cUndeletedJob\x12\x1f\n\x06job_id\x18\x01 \x01(\tB\x08\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1c\n\x05notes\x18\x03 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05notes\"\x95\x01\n\x14UndeleteJobsResponse\x12 \n\x07handled\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x07handled\x12\x32\n\x04jobs\x18\x02 \x03(\x0b\x32\x16.corvo.v1.UndeletedJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\'\n\x0bknown_index\x18\x03 \x01(\x04\x42\x06\x8a\xb5\x18\x02\x18\x01R\nknownIndex2\xec\x02\n\x0fUndeleteService\x12\xa9\x01\n\x0f\x46indMissingJobs\x12 .corvo.v1.FindMissingJobsRequest\x1a!.corvo.v1.FindMissingJobsResponse\"Q\x90\x02\x01\x92\xb5\x18\x10\x32\x0eINTERNAL_ERROR\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x07 \x05\x82\xd3\xe4\x93\x02\x1f\"\x1a/api/v1/admin/missing-jobs:\x01*\x12\xac\x01\n\x0cUndeleteJobs\x12\x1d.corvo.v1.UndeleteJobsRequest\x1a\x1e.corvo.v1.UndeleteJobsResponse\"]\x92\xb5\x18\x10\x32\x0eINTERNAL_ERROR\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x07 \x05\xaa\xb5\x18\x0e\x08s\x12\x08undelete\x18\x01\x82\xd3\xe4\x93\x02\x1b\"\x16/api/v1/admin/undelete:\x01*B)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x17\x63orvo/v1/undelete.proto\x12\x08\x63orvo.v1\x1a\x1e\x63orvo/options/v1/options.proto\x1a\x12\x63orvo/v1/job.proto\x1a\x1cgoogle/api/annotations.proto\"\xfb\x01\n\x0b\x42\x61\x63kedUpJob\x12t\n\x06job_id\x18\x01 \x01(\tB]\x8a\xb5\x18Y@\x03X\x01`@\x92\x01\x10job_[0-9a-f]{26}\xaa\x01=Invalid job_id %: use job_ followed by 26 hexadecimal digits.R\x05jobId\x12\x1f\n\x05queue\x18\x02 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xc0\x02R\x05queue\x12\x30\n\x05state\x18\x03 \x01(\x0e\x32\x12.corvo.v1.JobStateB\x06\x8a\xb5\x18\x02X\x01R\x05state\x12#\n\x08\x65nded_ms\x18\x04 \x01(\x04\x42\x08\x8a\xb5\x18\x04\x32\x02msR\x07\x65ndedMs\"j\n\x16\x46indMissingJobsRequest\x12\x32\n\x04jobs\x18\x01 \x03(\x0b\x32\x15.corvo.v1.BackedUpJobB\x07\x8a\xb5\x18\x03h\xe8\x07R\x04jobs\x12\x1c\n\tmin_index\x18\xbf\x01 \x01(\x04R\x08minIndex\"\x8c\x02\n\x17\x46indMissingJobsResponse\x12 \n\x07missing\x18\x01 \x03(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x07missing\x12 \n\x07\x65xpired\x18\x02 \x03(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x07\x65xpired\x12%\n\ncluster_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\tclusterId\x12\x32\n\x11shard_log_indexes\x18\x04 \x03(\x04\x42\x06\x8a\xb5\x18\x02\x18\x01R\x0fshardLogIndexes\x12\x34\n\x12\x66ormer_cluster_ids\x18\x05 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x10\x66ormerClusterIds\x12\x1c\n\tlog_index\x18\xc0\x01 \x01(\x04R\x08logIndex\"\xa5\x01\n\x13UndeleteJobsRequest\x12\x1f\n\x06\x63opies\x18\x01 \x03(\x0c\x42\x07\x8a\xb5\x18\x03h\xe8\x07R\x06\x63opies\x12\x1f\n\x0bknown_index\x18\x02 \x01(\x04R\nknownIndex\x12&\n\nrequest_id\x18n \x01(\tB\x07\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n\rvalidate_only\x18\xbe\x01 \x01(\x08R\x0cvalidateOnly\"k\n\x0cUndeletedJob\x12\x1f\n\x06job_id\x18\x01 \x01(\tB\x08\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1c\n\x05notes\x18\x03 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05notes\"\x95\x01\n\x14UndeleteJobsResponse\x12 \n\x07handled\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x07handled\x12\x32\n\x04jobs\x18\x02 \x03(\x0b\x32\x16.corvo.v1.UndeletedJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\'\n\x0bknown_index\x18\x03 \x01(\x04\x42\x06\x8a\xb5\x18\x02\x18\x01R\nknownIndex2\xec\x02\n\x0fUndeleteService\x12\xa9\x01\n\x0f\x46indMissingJobs\x12 .corvo.v1.FindMissingJobsRequest\x1a!.corvo.v1.FindMissingJobsResponse\"Q\x90\x02\x01\x92\xb5\x18\x10\x32\x0eINTERNAL_ERROR\xa2\xb5\x18\x11\n\x05\x61\x64min\x12\x04read\x18\x07 \x05\x82\xd3\xe4\x93\x02\x1f\"\x1a/api/v1/admin/missing-jobs:\x01*\x12\xac\x01\n\x0cUndeleteJobs\x12\x1d.corvo.v1.UndeleteJobsRequest\x1a\x1e.corvo.v1.UndeleteJobsResponse\"]\x92\xb5\x18\x10\x32\x0eINTERNAL_ERROR\xa2\xb5\x18\x12\n\x05\x61\x64min\x12\x05write\x18\x07 \x05\xaa\xb5\x18\x0e\x08s\x12\x08undelete\x18\x01\x82\xd3\xe4\x93\x02\x1b\"\x16/api/v1/admin/undelete:\x01*B)Z\'corvo.dev/corvo/gen/go/corvo/v1;corvov1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -29,6 +29,8 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_BACKEDUPJOB'].fields_by_name['job_id']._serialized_options = b'\212\265\030Y@\003X\001`@\222\001\020job_[0-9a-f]{26}\252\001=Invalid job_id %: use job_ followed by 26 hexadecimal digits.'
   _globals['_BACKEDUPJOB'].fields_by_name['queue']._options = None
   _globals['_BACKEDUPJOB'].fields_by_name['queue']._serialized_options = b'\212\265\030\005@\002`\300\002'
+  _globals['_BACKEDUPJOB'].fields_by_name['state']._options = None
+  _globals['_BACKEDUPJOB'].fields_by_name['state']._serialized_options = b'\212\265\030\002X\001'
   _globals['_BACKEDUPJOB'].fields_by_name['ended_ms']._options = None
   _globals['_BACKEDUPJOB'].fields_by_name['ended_ms']._serialized_options = b'\212\265\030\0042\002ms'
   _globals['_FINDMISSINGJOBSREQUEST'].fields_by_name['jobs']._options = None
@@ -64,17 +66,17 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_UNDELETESERVICE'].methods_by_name['UndeleteJobs']._options = None
   _globals['_UNDELETESERVICE'].methods_by_name['UndeleteJobs']._serialized_options = b'\222\265\030\0202\016INTERNAL_ERROR\242\265\030\022\n\005admin\022\005write\030\007 \005\252\265\030\016\010s\022\010undelete\030\001\202\323\344\223\002\033\"\026/api/v1/admin/undelete:\001*'
   _globals['_BACKEDUPJOB']._serialized_start=120
-  _globals['_BACKEDUPJOB']._serialized_end=363
-  _globals['_FINDMISSINGJOBSREQUEST']._serialized_start=365
-  _globals['_FINDMISSINGJOBSREQUEST']._serialized_end=471
-  _globals['_FINDMISSINGJOBSRESPONSE']._serialized_start=474
-  _globals['_FINDMISSINGJOBSRESPONSE']._serialized_end=742
-  _globals['_UNDELETEJOBSREQUEST']._serialized_start=745
-  _globals['_UNDELETEJOBSREQUEST']._serialized_end=910
-  _globals['_UNDELETEDJOB']._serialized_start=912
-  _globals['_UNDELETEDJOB']._serialized_end=1019
-  _globals['_UNDELETEJOBSRESPONSE']._serialized_start=1022
-  _globals['_UNDELETEJOBSRESPONSE']._serialized_end=1171
-  _globals['_UNDELETESERVICE']._serialized_start=1174
-  _globals['_UNDELETESERVICE']._serialized_end=1538
+  _globals['_BACKEDUPJOB']._serialized_end=371
+  _globals['_FINDMISSINGJOBSREQUEST']._serialized_start=373
+  _globals['_FINDMISSINGJOBSREQUEST']._serialized_end=479
+  _globals['_FINDMISSINGJOBSRESPONSE']._serialized_start=482
+  _globals['_FINDMISSINGJOBSRESPONSE']._serialized_end=750
+  _globals['_UNDELETEJOBSREQUEST']._serialized_start=753
+  _globals['_UNDELETEJOBSREQUEST']._serialized_end=918
+  _globals['_UNDELETEDJOB']._serialized_start=920
+  _globals['_UNDELETEDJOB']._serialized_end=1027
+  _globals['_UNDELETEJOBSRESPONSE']._serialized_start=1030
+  _globals['_UNDELETEJOBSRESPONSE']._serialized_end=1179
+  _globals['_UNDELETESERVICE']._serialized_start=1182
+  _globals['_UNDELETESERVICE']._serialized_end=1546
 # @@protoc_insertion_point(module_scope)

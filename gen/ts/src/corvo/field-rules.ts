@@ -634,7 +634,9 @@ export const SetErrorGroupRequestRules = /*@__PURE__*/ (() => ({
 }))();
 
 export const WatchRequestRules = /*@__PURE__*/ (() => ({
-  bulkIds: { ...noRules, names: 4 },
+  topics: { ...noRules, maxItems: 20 },
+  jobIds: { ...noRules, maxItems: 200 },
+  bulkIds: { ...noRules, maxItems: 20, names: 4 },
 }))();
 
 export const CreateNamespaceRequestRules = /*@__PURE__*/ (() => ({
@@ -807,7 +809,7 @@ export const UndeleteJobsRequestRules = /*@__PURE__*/ (() => ({
 export const SetWebhookRequestRules = /*@__PURE__*/ (() => ({
   id: { ...noRules, maxLength: 64 },
   url: { ...noRules, required: true, maxLength: 2048, format: 4 },
-  events: { ...noRules, maxItems: 64, items: { ...noRules, required: true, maxLength: 64 } },
+  events: { ...noRules, maxItems: 64, items: { ...noRules, required: true, maxLength: 64, format: 17 } },
   secret: { ...noRules, maxLength: 256 },
   retryLimit: { ...noRules, max: 100 },
   queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
@@ -973,6 +975,7 @@ export const OutputChunkRules = /*@__PURE__*/ (() => ({
 export const BackedUpJobRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true, maxLength: 64, pattern: "job_[0-9a-f]{26}", refusal: "Invalid job_id %: use job_ followed by 26 hexadecimal digits.", names: 3 },
   queue: { ...noRules, maxLength: 320, names: 2 },
+  state: { ...noRules, required: true },
 }))();
 
 export const ChainStepRules = /*@__PURE__*/ (() => ({

@@ -3,6 +3,7 @@ import { SetApprovalPolicyRequestSchema } from "@corvo/gen/corvo/v1/agent_pb.js"
 import { SetBudgetRequestSchema } from "@corvo/gen/corvo/v1/budget_pb.js";
 import { BulkGetJobsRequestSchema, MoveJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { CreateNamespaceRequestSchema } from "@corvo/gen/corvo/v1/namespace_pb.js";
+import { FindMissingJobsRequestSchema } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { FetchRequestSchema, HeartbeatRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { FieldLimits } from "./field-limits.js";
@@ -21,6 +22,14 @@ test("a text must be there, and not too long", () => {
     'The field "queue" has 256 characters, but the limit is 255. Use a shorter value.',
   ]);
   expect(faultOf(MoveJobRequestSchema, { jobId: "j", queue: "q".repeat(255) })).toBeUndefined();
+});
+
+test("a required enum must have one of its values", () => {
+  const withState = (state: number) =>
+    faultOf(FindMissingJobsRequestSchema, { jobs: [{ jobId: `job_${"0".repeat(26)}`, state }] });
+  expect(withState(0)).toEqual(["REQUIRED", "jobs[0].state", expect.stringMatching(/is required. Use pending, /)]);
+  expect(withState(99)).toEqual(["INVALID_VALUE", "jobs[0].state", expect.stringMatching(/99.*use pending, /i)]);
+  expect(withState(1)).toBeUndefined();
 });
 
 test("a character counts once, however many bytes it has, and the server's namespace does not count", () => {

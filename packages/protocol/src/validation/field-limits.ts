@@ -1,11 +1,11 @@
 // Checks a decoded request against the options of its fields, which the API reference and the OpenAPI document also
 // show. Hot requests are not decoded, and use the generated checks instead.
-import type { DescField, DescMessage, Message } from "@bufbuild/protobuf";
+import type { DescEnum, DescField, DescMessage, Message } from "@bufbuild/protobuf";
 import { noRules, type Rules } from "@corvo/gen/corvo/field-rules.js";
 import { lowerAscii } from "../ascii.js";
 import { alternatives, choiceViolation, listViolation, numberViolation, textViolation } from "./fields.js";
 import { rulesOf, type ValidationOptions } from "./validate-request.js";
-import { invalid, missing, tooLarge, type Violation, within } from "./violation.js";
+import { aboutField, invalid, missing, tooLarge, type Violation, within } from "./violation.js";
 
 export class FieldLimits {
   /** `itemsMax` limits the lists that have no limit in the proto. The default, 0, leaves them unlimited. */
@@ -13,7 +13,8 @@ export class FieldLimits {
 
   /**
    * Returns the first violation in a request, if there is one. Pass `logged` for a request that will be written to the
-   * log. Lengths are then measured in bytes instead of characters, and JSON, durations and enums are checked too.
+   * log. Lengths are then measured in bytes instead of characters, and JSON, durations and optional enums are
+   * checked too.
    */
   fault(desc: DescMessage, request: Message, logged?: ValidationOptions): Violation | undefined {
     for (const field of desc.fields) {
@@ -56,12 +57,16 @@ export class FieldLimits {
       return textViolation(bytes, 0, bytes.length, "", rules, logged);
     }
     if (typeof value !== "number" && typeof value !== "bigint") return undefined;
-    if (logged !== undefined && field.enum !== undefined && field.enum.value[Number(value)] === undefined) {
-      const names = field.enum.values.slice(1).map(({ localName }) => lowerAscii(localName));
-      return invalid("", Number(value), `use ${alternatives(names)}.`);
-    }
+    if (field.enum !== undefined && (logged !== undefined || rules.required))
+      return enumViolation(field.enum, Number(value), rules);
     return numberViolation(Number(value), "", rules);
   }
+}
+
+function enumViolation(desc: DescEnum, value: number, { required }: Rules): Violation | undefined {
+  if (value === 0 ? !required : desc.value[value] !== undefined) return undefined;
+  const names = alternatives(desc.values.slice(1).map(({ localName }) => lowerAscii(localName)));
+  return value === 0 ? aboutField("REQUIRED", "", `is required. Use ${names}.`) : invalid("", value, `use ${names}.`);
 }
 
 function characterViolation(text: string, rules: Rules): Violation | undefined {

@@ -19,6 +19,7 @@ import { SignalJobRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
 import { SetRetentionRequestSchema } from "@corvo/gen/corvo/v1/storage_pb.js";
 import { SetWebhookRequestSchema } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { EnqueueRequestSchema, JobOptionsSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { asciiWord } from "../ascii.js";
 import { everyMs } from "../duration.js";
 import { limits } from "../limits.js";
 import type { Reason } from "../reasons.js";
@@ -187,6 +188,6 @@ function scheduleViolation(schedule: PutScheduleRequest, options: ValidationOpti
 /** A webhook with a misspelled event type would silently miss those events. */
 function unknownEventType(events: readonly string[]): Violation | undefined {
   const known: readonly string[] = ["*", ...eventTypes, "gap"];
-  const at = events.findIndex((type) => !known.includes(type.trim().toLowerCase()));
+  const at = events.findIndex((type) => !known.includes(asciiWord(type)));
   return at < 0 ? undefined : invalid(`events[${at}]`, quoted(events[at]), `Use one of: ${known.join(", ")}.`);
 }

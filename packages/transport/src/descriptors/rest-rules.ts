@@ -88,6 +88,9 @@ export interface RestField {
   rules: RestFieldRules;
 }
 
+/** The text of a `bytes` field: base64 in the standard or the URL-safe alphabet, with or without padding. */
+export const base64Pattern = /^[A-Za-z0-9+/_-]*={0,2}$/;
+
 /** The field for the header `Idempotency-Key`. */
 export const requestIdField = "request_id";
 /** The field for `?validate_only=true`, which works even if there is a body. */

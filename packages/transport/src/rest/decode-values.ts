@@ -2,6 +2,7 @@
 
 import { isUtf8 } from "node:buffer";
 import { limits, parseDuration } from "@corvo/protocol";
+import { base64Pattern } from "../descriptors/rest-rules.js";
 import { BodyError } from "./errors.js";
 import { JsonReader } from "./json-reader.js";
 import { type FieldPlan, Kind } from "./plan.js";
@@ -269,7 +270,7 @@ export abstract class JsonValues extends JsonReader {
   protected base64(tag: number, zero: boolean): void {
     const text = this.plainString();
     const bytes = Buffer.from(text, "base64");
-    if (!/^[A-Za-z0-9+/_-]*={0,2}$/.test(text)) this.wrong("must be base64");
+    if (!base64Pattern.test(text)) this.wrong("must be base64");
     if (bytes.length === 0 && !zero) return;
     this.out.tag(tag);
     this.out.varint(bytes.length);

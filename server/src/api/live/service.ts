@@ -3,16 +3,15 @@
 import { create } from "@bufbuild/protobuf";
 import type { ServiceImpl } from "@connectrpc/connect";
 import { LiveService, PollResponseSchema, type WatchRequest, WatchRequestSchema } from "@corvo/gen/corvo/v1/live_pb.js";
+import { FieldLimits, refusalOf } from "@corvo/protocol";
 import { type Route, rejected, type ServerStreamHandler } from "@corvo/transport";
 import { applied, setLogIndex } from "../../rpc/index-waits.js";
 import { callOf } from "../../util/call-context.js";
-import { decode, encodedField } from "../../util/messages.js";
+import { decode, encodedField, toRpcError } from "../../util/messages.js";
 import type { LiveDeps } from "./deps.js";
 import { LiveHub } from "./live-hub.js";
 
-const jobIdsMax = 200;
-const bulkIdsMax = 20;
-const topicsMax = 20;
+const fieldLimits = new FieldLimits();
 /** The maximum length of each list in the event filter. `ListEvents` has the same limit. */
 const eventFilterMax = 100;
 /**
@@ -29,7 +28,7 @@ export function liveService(deps: LiveDeps): { watch: Route; poll: Pick<ServiceI
     poll: {
       async poll({ watch }, context) {
         const request = watch ?? decode(WatchRequestSchema, new Uint8Array(0));
-        check(request);
+        checkEventFilter(request);
         const call = callOf(context);
         await applied(deps, call, Number(request.afterIndex));
         const state = encodedField(PollResponseSchema.field.state, await hub.read(call, request));
@@ -49,7 +48,10 @@ function watchHandler(deps: LiveDeps, hub: LiveHub): ServerStreamHandler {
           `The request is larger than the limit of ${requestBytesMax} bytes. Watch fewer items at a time.`,
         );
       const request = decode(WatchRequestSchema, bytes);
-      check(request);
+      // The interceptor that checks the limits of fields does not see this stream's request.
+      const violation = fieldLimits.fault(WatchRequestSchema, request);
+      if (violation !== undefined) throw toRpcError(refusalOf(violation));
+      checkEventFilter(request);
       const leave = deps.open.eventStreams.enter(call);
       try {
         await applied(deps, call, Number(request.afterIndex));
@@ -75,16 +77,13 @@ function watchHandler(deps: LiveDeps, hub: LiveHub): ServerStreamHandler {
 }
 
 /**
- * Rejects a request whose lists are too long. The limit on request size applies only to `Watch`, so without this check,
- * processing the lists of a large `Poll` request could block the event loop.
+ * Rejects an event filter whose lists are too long. The limit on request size applies only to `Watch`, so without this
+ * check, processing the lists of a large `Poll` request could block the event loop.
  */
-function check({ topics, jobIds, bulkIds, events }: WatchRequest): void {
+function checkEventFilter({ events }: WatchRequest): void {
   const atMost = (field: string, list: readonly unknown[] = [], max: number): void => {
     if (list.length > max) throw rejected("TOO_LARGE", `${field} exceeds maximum of ${max} items`, { field });
   };
-  atMost("topics", topics, topicsMax);
-  atMost("job_ids", jobIds, jobIdsMax);
-  atMost("bulk_ids", bulkIds, bulkIdsMax);
   atMost("events.queues", events?.queues, eventFilterMax);
   atMost("events.job_ids", events?.jobIds, eventFilterMax);
   atMost("events.types", events?.types, eventFilterMax);

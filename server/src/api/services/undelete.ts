@@ -1,10 +1,8 @@
 // Tells `corvo undelete` which jobs from a backup no longer exist on the server, and can therefore be restored. The
 // engine repeats this check when it restores the jobs.
 
-import { jobStateNames } from "@corvo/engine";
 import type { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { parseJobId } from "@corvo/protocol";
-import { rejected } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
 import type { Handlers } from "../../rpc/service.js";
 import { callOf } from "../../util/call-context.js";
@@ -12,11 +10,6 @@ import type { ServiceDeps } from "./deps.js";
 
 export const undeleteService = (deps: ServiceDeps): Handlers<typeof UndeleteService> => ({
   async findMissingJobs({ jobs }, context) {
-    const unknown = jobs.findIndex(({ state }) => !jobStateNames[state]);
-    if (unknown >= 0)
-      throw rejected("INVALID_VALUE", `The field "state" must be one of ${jobStateNames.slice(1).join(", ")}.`, {
-        field: `jobs[${unknown}].state`,
-      });
     const ids = jobs.map(({ jobId }) => jobId);
     const existing = await existingJobs(deps, ids);
     const reads = readsOf(deps, callOf(context));

@@ -64,6 +64,8 @@ const (
 	Format_FORMAT_QUEUE_SCOPE Format = 15
 	// A field that jobs can be counted by.
 	Format_FORMAT_COUNTED_FIELD Format = 16
+	// An event type that a webhook can subscribe to, or `*` for all types.
+	Format_FORMAT_WEBHOOK_EVENT Format = 17
 )
 
 // Enum value maps for Format.
@@ -86,6 +88,7 @@ var (
 		14: "FORMAT_DATE_OR_TIME",
 		15: "FORMAT_QUEUE_SCOPE",
 		16: "FORMAT_COUNTED_FIELD",
+		17: "FORMAT_WEBHOOK_EVENT",
 	}
 	Format_value = map[string]int32{
 		"FORMAT_UNSPECIFIED":    0,
@@ -105,6 +108,7 @@ var (
 		"FORMAT_DATE_OR_TIME":   14,
 		"FORMAT_QUEUE_SCOPE":    15,
 		"FORMAT_COUNTED_FIELD":  16,
+		"FORMAT_WEBHOOK_EVENT":  17,
 	}
 )
 
@@ -479,7 +483,8 @@ type FieldRules struct {
 	// Limits. The server rejects other values with an error that names the field, and the OpenAPI document shows the same
 	// limits. An empty text counts as absent.
 	//
-	// The field is required: a text needs at least one character, a list at least one element.
+	// The field is required: a text needs at least one character, a list at least one element, and an enum one of its
+	// values other than 0.
 	Required bool `protobuf:"varint,11,opt,name=required,proto3" json:"required,omitempty"`
 	// Maximum length of a text in characters. A namespace and `::` before the name of a queue do not count. Names and IDs are
 	// also limited to as many bytes of UTF-8.
@@ -1965,7 +1970,7 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"positional\x12'\n" +
 	"\rzero_is_unset\x18\f \x01(\bH\x00R\vzeroIsUnset\x88\x01\x01\x12&\n" +
 	"\x0fgo_disabled_doc\x18\r \x01(\tR\rgoDisabledDocB\x10\n" +
-	"\x0e_zero_is_unset*\xf9\x02\n" +
+	"\x0e_zero_is_unset*\x93\x03\n" +
 	"\x06Format\x12\x16\n" +
 	"\x12FORMAT_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fFORMAT_DURATION\x10\x01\x12\x11\n" +
@@ -1985,7 +1990,8 @@ const file_corvo_options_v1_options_proto_rawDesc = "" +
 	"\x12FORMAT_POLICY_TAGS\x10\r\x12\x17\n" +
 	"\x13FORMAT_DATE_OR_TIME\x10\x0e\x12\x16\n" +
 	"\x12FORMAT_QUEUE_SCOPE\x10\x0f\x12\x18\n" +
-	"\x14FORMAT_COUNTED_FIELD\x10\x10*\xbb\x01\n" +
+	"\x14FORMAT_COUNTED_FIELD\x10\x10\x12\x18\n" +
+	"\x14FORMAT_WEBHOOK_EVENT\x10\x11*\xbb\x01\n" +
 	"\x05Names\x12\x15\n" +
 	"\x11NAMES_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rNAMES_NOTHING\x10\x01\x12\x0f\n" +

@@ -27,6 +27,7 @@ class Format(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     FORMAT_DATE_OR_TIME: _ClassVar[Format]
     FORMAT_QUEUE_SCOPE: _ClassVar[Format]
     FORMAT_COUNTED_FIELD: _ClassVar[Format]
+    FORMAT_WEBHOOK_EVENT: _ClassVar[Format]
 
 class Names(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -92,6 +93,7 @@ FORMAT_POLICY_TAGS: Format
 FORMAT_DATE_OR_TIME: Format
 FORMAT_QUEUE_SCOPE: Format
 FORMAT_COUNTED_FIELD: Format
+FORMAT_WEBHOOK_EVENT: Format
 NAMES_UNSPECIFIED: Names
 NAMES_NOTHING: Names
 NAMES_QUEUE: Names
