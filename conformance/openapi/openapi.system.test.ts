@@ -36,10 +36,9 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/jobs/search": { cursor: "" },
   "/api/v1/jobs/{job_id}/children": { cursor: "" },
   "/api/v1/namespaces": { shard: 0 },
-  "/api/v1/limits/{name}": { request_id: "" }, // A reused request ID is reported before the lack of queues and patterns.
   "/api/v1/admin/undelete": { copies: [] }, // Only `corvo undelete` can make a copy of a job.
-  // Each of these requests gets a new running job. Other values would name somebody else's lease, or reuse a request ID.
-  "/api/v1/jobs/{job_id}/commit": { fence: 0, worker_id: "", attempt: 0, request_id: "" },
+  // Each of these requests gets a new running job. Other values would name somebody else's lease.
+  "/api/v1/jobs/{job_id}/commit": { fence: 0, worker_id: "", attempt: 0 },
 };
 
 let server: TestServer;
@@ -104,7 +103,8 @@ async function checkOperation(described: Described, seed: number): Promise<void>
     ["body", bodySchema],
   ] as const)
     for (const [name, value] of schema ? invalidFields(schema, valid[part] as Fields, part) : []) {
-      const request = { ...valid, [part]: { ...(valid[part] as Fields), [name]: value } };
+      // A reused request ID would be reported before the fields that the engine checks.
+      const request = { ...valid, [part]: { ...(valid[part] as Fields), request_id: undefined, [name]: value } };
       await check(request, ({ status }) => status === 400, `${name} = ${JSON.stringify(value)}`);
     }
   expect(faults, `CORVO_SEED=${seed} generated ${JSON.stringify(valid)}`).toEqual([]);
