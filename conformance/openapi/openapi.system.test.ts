@@ -103,7 +103,7 @@ async function checkOperation(described: Described, seed: number): Promise<void>
     ["body", bodySchema],
   ] as const)
     for (const [name, value] of schema ? invalidFields(schema, valid[part] as Fields, part) : []) {
-      // A reused request ID would be reported before the fields that the engine checks.
+      // A reused request ID would be reported before some invalid fields, such as `callback_url`.
       const request = { ...valid, [part]: { ...(valid[part] as Fields), request_id: undefined, [name]: value } };
       await check(request, ({ status }) => status === 400, `${name} = ${JSON.stringify(value)}`);
     }
