@@ -36,10 +36,9 @@ const overridesByRoute: Record<string, Fields> = {
   "/api/v1/jobs/search": { cursor: "" },
   "/api/v1/jobs/{job_id}/children": { cursor: "" },
   "/api/v1/namespaces": { shard: 0 },
-  "/api/v1/limits/{name}": { request_id: "" }, // A reused request ID is reported before the lack of queues and patterns.
   "/api/v1/admin/undelete": { copies: [] }, // Only `corvo undelete` can make a copy of a job.
-  // Each of these requests gets a new running job. Other values would name somebody else's lease, or reuse a request ID.
-  "/api/v1/jobs/{job_id}/commit": { fence: 0, worker_id: "", attempt: 0, request_id: "" },
+  // Each of these requests gets a new running job. Other values would name somebody else's lease.
+  "/api/v1/jobs/{job_id}/commit": { fence: 0, worker_id: "", attempt: 0 },
 };
 
 let server: TestServer;
@@ -58,6 +57,15 @@ test("the document allows a step's write to report a handled failure, but not to
   const schema = { $ref: "#/components/schemas/StepWrite" };
   const writes = [{ handled: true }, { handled: true, run: {} }, { handled: false, run: {} }];
   expect(writes.map((write) => api.accepts(schema, { name: "ship", ...write }))).toEqual([true, false, true]);
+});
+
+test.each([
+  ["BackedUpJob", { job_id: `job_${"0".repeat(26)}` }, { state: "held" }, { state: null }],
+  ["SetWebhookRequest", { url: "https://example.com" }, { events: ["*", "dead", "gap"] }, { events: ["faild"] }],
+  ["UndeleteJobsRequest", {}, { copies: ["AAE="] }, { copies: ["not base64"] }],
+])("the document limits the values of a field in %s as the server does", (name, rest, valid, invalid) => {
+  const accepts = (field: Fields) => api.accepts({ $ref: `#/components/schemas/${name}` }, { ...rest, ...field });
+  expect([accepts(valid), accepts(invalid)]).toEqual([true, false]);
 });
 
 // The body of a restore is a backup, which has no schema.
@@ -95,7 +103,8 @@ async function checkOperation(described: Described, seed: number): Promise<void>
     ["body", bodySchema],
   ] as const)
     for (const [name, value] of schema ? invalidFields(schema, valid[part] as Fields, part) : []) {
-      const request = { ...valid, [part]: { ...(valid[part] as Fields), [name]: value } };
+      // A reused request ID would be reported before some invalid fields, such as `callback_url`.
+      const request = { ...valid, [part]: { ...(valid[part] as Fields), request_id: undefined, [name]: value } };
       await check(request, ({ status }) => status === 400, `${name} = ${JSON.stringify(value)}`);
     }
   expect(faults, `CORVO_SEED=${seed} generated ${JSON.stringify(valid)}`).toEqual([]);
