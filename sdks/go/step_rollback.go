@@ -47,6 +47,9 @@ type UndoOption struct {
 // has failed. Pass it directly to [Step], [Call], [Start] or [CallAll], where it applies to each child. The step's result must
 // be assignable to T. Otherwise the step does not run, and the job fails for good with [InvalidArgument].
 //
+// The undo of a call does not run for a child that has rolled back with its own undos. If the child's step voids a charge and
+// the call's undo refunds it, only one of them runs.
+//
 // Undos run after the handler has returned and its children have stopped, one at a time and latest first. Use the context that
 // the undo receives, and nothing that the handler closes with defer. Each undo is recorded as the step "NAME~undo", has its
 // step's timeout and the job's attempts, and cannot call other steps. If one fails for good, the job is dead, and a retry

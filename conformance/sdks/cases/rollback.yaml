@@ -161,6 +161,64 @@
     - *refunded
     - *dead
 
+- name: a child that rolls back after its parent's cancellation is not undone again, unlike a child without undos
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =child, program: [{ step: pack, undo: [] }, { waitFor: never }] }
+          - { queue: =plain, program: [{ step: label }, { waitFor: never }] }
+          - queue: =q
+            program:
+              - *charge
+              - { start: letter, queue: =plain, payload: 1, undo: [] }
+              - { call: parcel, queue: =child, payload: 2, undo: [] }
+    - *enqueue
+    - event: { event: ran, step: label }
+    - event: { event: ran, step: pack }
+    - cancel: { id: $job.id }
+    - { finished: { id: $job.id }, gives: { state: cancelled } }
+    - event: { event: undid, step: pack }
+    - event: { event: undid, step: letter, completed: false }
+    - *refunded
+    - *nothingElseUndone
+
+- name: the undo of a list runs for the child that has completed, and not for the one that has rolled back
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =seat, program: [{ step: book, attempts: 1, program: [{ wait: book }], undo: [] }] }
+          - { queue: =q, program: [{ callAll: seats, queue: =seat, payloads: [1, 2], undo: [] }] }
+    - *enqueue
+    - &books { event: { event: waiting, label: book }, as: book }
+    - finish: { run: $book.run, outcome: { return: booked } }
+    - *books
+    - finish: { run: $book.run, outcome: { throw: sold out } }
+    - *dead
+    - event: { event: undid, step: book, completed: false }
+    - event: { event: undid, step: seats, completed: true }
+    - *nothingElseUndone
+
+- name: an undo that new code adds during a rollback does not run for a child that has rolled back
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =seat, program: [{ step: book, attempts: 1, program: [{ throw: sold out }], undo: [] }] }
+          - { queue: =q, ask: true }
+    - { enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }, as: job }
+    - &asks { event: { event: started, job: { id: $job.id } }, as: run }
+    - &oldCode { finish: { run: $run.run, outcome: { return: [*charge, { call: seat, queue: =seat, payload: 1 }] } } }
+    - *asks
+    - *oldCode
+    - *asks
+    - finish: { run: $run.run, outcome: { return: [*charge, { call: seat, queue: =seat, payload: 1, undo: [] }] } }
+    - *dead
+    - event: { event: undid, step: book }
+    - *refunded
+    - *nothingElseUndone
+
 - name: a rollback waits for the undo of a grandchild, although the job between them has no undo
   steps:
     - work:

@@ -107,6 +107,14 @@ test("a child is undone with its ID and result, after it has finished", () => {
   expect(verdictOf(program, events, undoHas("child", { result: [] }))).toContain("wrong outcome");
 });
 
+test("a child that has rolled back is not undone again by its call", () => {
+  const child = { label: "child", program: [step("inner")] };
+  const program: Program = [step("a"), { kind: "call", label: "call", child, undo: {} }];
+  const childDies = (history: History) => history.children.set("child", { id: "job_1", state: "dead" });
+  expect(verdictOf(program, "a inner! -inner -a", childDies)).toBe("right");
+  expect(verdictOf(program, "a inner! -inner -child -a", childDies)).toContain("had rolled back its own work");
+});
+
 test("the seeds of the system test have every kind of undo", () => {
   const nodes = Array.from({ length: 150 }, (_, i) => allNodes(generateScenario(i + 1).program)).flat();
   expect(new Set(nodes.flatMap((node) => ("undo" in node ? node.kind : []))).size).toBe(3);

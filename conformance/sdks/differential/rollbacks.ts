@@ -18,6 +18,8 @@ interface Work extends Place {
   label: string;
   isChild: boolean;
   hasUndo: boolean;
+  /** The labels of the work of a child and of its descendants. */
+  inner: string[];
 }
 
 /** Returns a description of the first rule of rollbacks that the history breaks. */
@@ -73,6 +75,7 @@ class RollbackCheck {
 
   /** A child can be cancelled in its queue. A crash or another branch can stop a function just after its start was recorded. */
   private findNeedlessUndo(work: Work): string | undefined {
+    if (this.hasRolledBack(work)) return `${work.label} was undone although it had rolled back its own work.`;
     if (this.hasStarted(work)) return undefined;
     const isReachable = this.work.every(
       (one) => !work.needs.includes(one.label) || one.isChild || this.hasStarted(one),
@@ -145,7 +148,13 @@ class RollbackCheck {
   }
 
   private needsUndo(work: Work): boolean {
-    return work.hasUndo && this.hasStarted(work);
+    return work.hasUndo && this.hasStarted(work) && !this.hasRolledBack(work);
+  }
+
+  /** In a generated program, every call above an undo has an undo too, so an undo at any depth shows that a child has undos. */
+  private hasRolledBack({ label, inner }: Work): boolean {
+    const { children, undos } = this.history;
+    return children.get(label)?.state !== "completed" && inner.some((one) => undos.has(one));
   }
 
   /** The children of a test helper do not run, so only the functions after them show that they have started. */
@@ -170,13 +179,21 @@ function listWork(program: Program, start: Place): Work[] {
   return program.flatMap((node, i) => {
     const place = after(start, program.slice(0, i));
     const own = labelsOf(node);
+    const innerOf = (label: string): string[] =>
+      allNodes(childrenOf(node).find((child) => child.label === label)?.program ?? []).flatMap(labelsOf);
     const placeOf = (part: Program): Place => ({
       follows: [...place.follows, ...own, ...(node.kind === "try" && part === node.handler ? mainLine(node.body) : [])],
       needs: [...place.needs, ...own],
       isInBranch: place.isInBranch || ("branches" in node && node.branches.includes(part)),
     });
     return [
-      ...own.map((label) => ({ ...place, label, isChild: node.kind !== "step", hasUndo: "undo" in node })),
+      ...own.map((label) => ({
+        ...place,
+        label,
+        isChild: node.kind !== "step",
+        hasUndo: "undo" in node,
+        inner: innerOf(label),
+      })),
       ...partsOf(node).flatMap((part) => listWork(part, placeOf(part))),
     ];
   });

@@ -8,7 +8,7 @@ import { cleanUps } from "../../../server/test/clean-up.js";
 
 interface Request {
   order: number;
-  /** The idempotency key of the action to perform, or of the action to void. */
+  /** The idempotency key of the action to perform, or of the action to void. `withdraw` has the ID of a shipment's job. */
   key: string;
 }
 
@@ -52,6 +52,11 @@ export class Services {
     const balances = Array.from({ length: orders }, () => ({ charge: 0, ship: 0 }));
     for (const { action, order } of this.booked.values()) balances[order][action as "charge" | "ship"]++;
     return balances;
+  }
+
+  /** Returns the keys of the shipments that their own job has recalled, although the order's job has withdrawn that job too. */
+  reversedTwice(): string[] {
+    return [...this.voided].filter((key) => this.seen.has(`withdraw ${key.split("/")[0]}`));
   }
 
   /** Returns the status of the response. The status 422 means that a retry would not help. */

@@ -112,6 +112,8 @@ func fulfilWithUndos(ctx context.Context, order int) error {
 	recall := corvo.WithUndo(func(ctx context.Context, undo *corvo.UndoRun[string]) (err error) {
 		if undo.Completed {
 			_, err = post(ctx, "recall", order, undo.Result)
+		} else {
+			_, err = post(ctx, "withdraw", order, undo.ChildID)
 		}
 		return err
 	})

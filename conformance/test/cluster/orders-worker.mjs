@@ -23,7 +23,8 @@ const undo = (job, name, order, key) => job.step(name, (step) => post(name.split
 
 async function fulfilWithUndos(order, job) {
   const refund = (undo) => post("refund", order, undo.originalKey, undo.signal);
-  const recall = (undo) => undo.completed && post("recall", order, undo.result, undo.signal);
+  const recall = ({ completed, result, childId, signal }) =>
+    completed ? post("recall", order, result, signal) : post("withdraw", order, childId, signal);
   try {
     // A rollback runs no new step, so it could not get past this one without `patched`.
     if (version >= 3 && (await job.patched("notify-first"))) await perform(job, "notify", order);

@@ -51,6 +51,8 @@ async def fulfil_with_undos(order: int, job: corvo.Job) -> str:
     async def recall(undo: corvo.UndoRun) -> None:
         if undo.completed:
             await post("recall", order, undo.result)
+        else:
+            await post("withdraw", order, str(undo.child_id))
 
     try:
         if VERSION >= 3 and await job.patched("notify-first"):

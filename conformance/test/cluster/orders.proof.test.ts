@@ -157,6 +157,7 @@ test("each order is paid once and shipped once, or has paid nothing on balance a
     );
   }
   expect(wrong).toEqual([]);
+  expect(services.reversedTwice()).toEqual([]);
   expect(unlucky).toBeLessThan(orders / 50);
   await settled(nodes);
 

@@ -14,6 +14,10 @@ const corvo = (line: string) => runCli(shellWords(line), { env: { CORVO_SERVER: 
 
 async function runningJob(queue: string) {
   await server.rest.add(queue, { unique_key: "1042" });
+  return fetched(queue);
+}
+
+async function fetched(queue: string) {
   const { job_id, fence } = await server.rest.take(queue);
   return { job_id, fence };
 }
@@ -220,4 +224,20 @@ test("an operator sees what a stopped rollback has left, and what a retry would 
     err: "Not undone yet: hotel, flight\n",
   });
   expect((await corvo(`retry ${id} --dry-run`)).out).toMatch(/flight~undo.*hotel~undo/s);
+});
+
+test("an operator sees why the undo of a call did not run", async () => {
+  const lease = await runningJob("purchases");
+  const call = { name: "payment", call: { job: { queue: "charges", payload: {} } }, undo_key: "payment" };
+  await server.rest.post("steps", { updates: [{ ...lease, steps: [call] }] });
+  const child = await fetched("charges");
+  await server.rest.post("steps", { updates: [{ ...child, steps: [{ name: "charge", begin: true, undo_key: "k" }] }] });
+  await server.rest.post(`fail/${child.job_id}`, { error: "declined", final: true });
+  const undo = { name: "charge~undo", run: {} };
+  await server.rest.post("steps", { updates: [{ ...(await fetched("charges")), steps: [undo] }] });
+  for (const { job_id } of [child, lease]) await server.rest.post(`fail/${job_id}`, { error: "declined", final: true });
+  expect(await corvo(`job steps ${lease.job_id}`)).toMatchObject({
+    out: expect.stringMatching(/payment~undo +run +skipped .* the child's work was already undone/),
+    err: "",
+  });
 });

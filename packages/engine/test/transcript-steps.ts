@@ -165,6 +165,7 @@ function showStep(step: StepRecord): string {
     error,
     step.handledVersion && "(handled)",
     step.undoKey && "(undo)",
+    step.childUndone && "(child undone)",
     ...costs,
   ]
     .filter(Boolean)

@@ -30,6 +30,7 @@ type Script struct {
 	// Answers has the answers to the job's questions, by the step's name.
 	Answers map[string]corvo.Answer
 	// Children has the results of child jobs by the step's name, such as "translate/0". An error makes the child dead.
+	// The children's own handlers do not run, so no child rolls back, and the undo of a dead child's call runs.
 	Children map[string]any
 	// CancelAt cancels the job when it reaches the step with this name, so that the step returns [corvo.JobCancelled]. The
 	// outcome is "cancel" if the handler then undoes its steps without an error. The test fails if the job ends without

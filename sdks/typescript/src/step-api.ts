@@ -211,8 +211,8 @@ export interface ChildOptions<Result = unknown, Payload = unknown>
   extends Omit<EnqueueOptions, "uniqueKey" | "idempotencyKey" | "dependsOn" | "chain" | "batchId" | "parentId"> {
   /**
    * Reverses the child's work if this job fails for good or is cancelled, like the `undo` of a step. It runs once for each
-   * child, after that child has finished. A child that has not completed has already run its own undos, if it has any.
-   * You cannot combine it with `detached`.
+   * child, after that child has finished, unless the child has rolled back with its own undos. So if the child's step voids
+   * a charge and this undo refunds it, only one of them runs. You cannot combine it with `detached`.
    */
   undo?: (undo: UndoRun<Result> & { readonly childId: string; readonly payload: Payload }) => unknown;
   /** Lets the child keep running when this job finishes. By default, an unfinished child is then cancelled. */

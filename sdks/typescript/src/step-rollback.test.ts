@@ -77,3 +77,37 @@ test("an undo is retried, and one that calls a step stops the rollback", async (
   });
   expect(worked).toMatchObject({ acts: "+hotel -car -car", error: expect.stringMatching(/NESTED_STEP.*flight~undo/) });
 });
+
+test.each([
+  ["completes", "+charge refund release"],
+  ["rolls back", "+charge void release"],
+  ["rolls back below a job that only calls it", "+charge void release"],
+  ["fails before its first undo", "refund release"],
+  ["cannot roll back", "+charge void"],
+])("the work of a child that %s is reversed at most once", async (course, expected) => {
+  const acts: string[] = [];
+  const worker = new Worker(recorder())
+    .handle("payment", async (_, job) => {
+      if (course === "fails before its first undo") return outcome.discard({ cause: new Error("no card") });
+      await job.step("charge", () => acts.push("+charge"), {
+        undo() {
+          acts.push("void");
+          if (course === "cannot roll back") throw outcome.discard({ cause: new Error("closed") });
+        },
+      });
+      return course === "completes" ? "paid" : outcome.cancel();
+    })
+    .handle("middle", (_, job) => job.call("payment", "payment", {}))
+    .handle("order", async (_, job) => {
+      await job.step("reserve", () => 1, { undo: () => acts.push("release") });
+      await job.call(
+        "payment",
+        course.includes("below") ? "middle" : "payment",
+        {},
+        { undo: () => acts.push("refund") },
+      );
+      return outcome.cancel();
+    });
+  await work(worker, "order", {}, { retry: true });
+  expect(acts.join(" ")).toBe(expected);
+});

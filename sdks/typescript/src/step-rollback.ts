@@ -14,7 +14,7 @@ import { runStep } from "./step-function.js";
 import { isInterruption } from "./step-interruption.js";
 
 export const rollbackName = "~rollback";
-const undoSuffix = "~undo";
+export const undoSuffix = "~undo";
 
 /** The options of a step that its undo needs. */
 export interface Undoable {

@@ -21,7 +21,7 @@ import { checkedList } from "./conversions.js";
 import { decodeSteps, type JobSteps } from "./job-records.js";
 import { jsonText } from "./json.js";
 import { checkedMs } from "./retry.js";
-import { rollbackName } from "./step-rollback.js";
+import { rollbackName, undoSuffix } from "./step-rollback.js";
 
 /** What a job under test receives from the outside world. */
 export interface StepInputs {
@@ -30,8 +30,9 @@ export interface StepInputs {
   /** The answers to the job's questions, by the name of the step: `{ review: true }`. */
   answers?: Record<string, boolean | { approved: boolean; actor?: string; note?: string }>;
   /**
-   * The results of child jobs, by the name of the step: `{ "translate/0": "Hallo" }`. An `Error` makes the child dead.
-   * A child that is not listed runs in the worker's own handler, if the worker has one.
+   * The results of child jobs, by the name of the step: `{ "translate/0": "Hallo" }`. An `Error` makes the child dead
+   * without a rollback of its own, so its call's undo runs. A child that is not listed runs in the worker's own handler, if
+   * the worker has one.
    */
   children?: Record<string, unknown>;
   /**
@@ -126,6 +127,13 @@ export class InMemorySteps {
         "A detached child cannot have an undo, because it could act after it. Remove one of the two options.";
       return { action: StepAction.DISCARD, error: { code: "invalid_argument", reason: "INVALID_VALUE", message } };
     }
+    const blocking =
+      steps.some(({ name }) => name.endsWith(undoSuffix)) &&
+      [...this.records.values()].find(({ blocksRollback, detached }) => blocksRollback && !detached);
+    if (blocking) {
+      const message = `No undo can run before the child job of step "${blocking.name}" has undone its steps.`;
+      return { action: StepAction.DISCARD, error: { code: "invalid_argument", reason: "INVALID_VALUE", message } };
+    }
     for (const write of steps) this.write(write);
     if (lateMs > 0 && 2 * lateMs + 1000 > 1.5 * this.lingerMs) {
       this.lingerMs += 2 * lateMs + 1000;
@@ -149,8 +157,21 @@ export class InMemorySteps {
     this.finish(start, { kind: StepKind.ROLLBACK, state: StepState.COMPLETED, error });
     const stopped = { state: StepState.CANCELLED, errorReason: "STEP_CANCELLED", error: "The job was rolled back." };
     for (const record of this.open()) this.finish(record, stopped);
+    for (const { name, undoKey, childUndone } of [...this.records.values()])
+      if (undoKey && childUndone)
+        this.finish(this.add(create(StepWriteSchema, { name: name + undoSuffix, inserted: true })), { childUndone });
     if (this.cancellation !== "none") this.cancellation = "handled";
     return true;
+  }
+
+  /** For a child that has ended without completing, these fields tell its call what it has and has not undone. */
+  get undosAsChild(): Pick<StepRecord, "blocksRollback" | "childUndone"> {
+    const work = [...this.records.values()].filter(({ kind, childJobId }) => kind === StepKind.RUN || childJobId);
+    const isUndone = ({ name }: StepRecord) => this.records.get(name + undoSuffix)?.state === StepState.COMPLETED;
+    const blocksRollback = work.some((one) => one.blocksRollback || (one.undoKey && !isUndone(one)));
+    const hasOnlyUndoneChildren = work.length > 0 && work.every(({ childUndone }) => childUndone);
+    const hasUndos = work.some(({ undoKey }) => undoKey);
+    return { blocksRollback, childUndone: !blocksRollback && (hasUndos || hasOnlyUndoneChildren) };
   }
 
   /** Lets things happen until `count` of the named steps have finished. Returns false if they never will. */

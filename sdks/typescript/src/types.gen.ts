@@ -2678,9 +2678,9 @@ export interface RetryJobOptions extends ChangeOptions {
   /**
    * Lets the retry go ahead although some of the job's work may not have been undone. With `fromStart` or
    * `fromStep`, that work is repeated, which can charge a card whose refund has failed. By itself, it continues
-   * a rollback without the children that have not undone their steps. Set it only if nothing is left to undo, or
-   * if you have undone it in another way. With `fromStep`, it also confirms that none of the kept steps was
-   * undone. You need the permission `jobs:approve`.
+   * a rollback without the children that have not undone their steps, and skips the undos of their calls. Set it
+   * only if nothing is left to undo, or if you have undone it in another way. With `fromStep`, it also confirms
+   * that none of the kept steps was undone. You need the permission `jobs:approve`.
    */
   force?: boolean;
   /**

@@ -225,7 +225,8 @@ export async function work(worker: Worker, job: AnyJob, payload: unknown, option
   } = options;
   const request = collectsItems(job) ? collectedRequest(job, payload, others) : enqueueRequest(job, payload, others);
   request.callbackOf = batch && create(JobBatchSchema, batch);
-  return runJob(worker, request, "job_0", number, { retry, signals, answers, children, cancelAt, lingerMs });
+  const inputsOfJob = { retry, signals, answers, children, cancelAt, lingerMs };
+  return (await runJob(worker, request, "job_0", number, inputsOfJob)).worked;
 }
 
 function leasedJob(request: EnqueueRequest, jobId: string, number: number) {
@@ -253,7 +254,7 @@ async function runJob(
   id: string,
   number: number,
   inputs: StepInputs & { retry: boolean },
-): Promise<Worked> {
+): Promise<{ worked: Worked; steps: InMemorySteps }> {
   const leased = leasedJob(request, id, number);
   const said = new Recording(id === "job_0" ? "job" : id);
   const steps = new InMemorySteps(inputs, leased, {
@@ -285,11 +286,12 @@ async function runJob(
           { cause: worked.error },
         );
       const isOver = verdict.call === "ack" || (verdict.call === "fail" && verdict.how.final);
-      if (beforeRollback) return isRolledBack(worked.error) ? { ...worked, ...beforeRollback } : worked;
+      if (beforeRollback)
+        return { worked: isRolledBack(worked.error) ? { ...worked, ...beforeRollback } : worked, steps };
       const outcome = isOver && steps.isUndone ? "cancel" : worked.outcome;
       const hasEndedEarly = outcome === "cancel" || (verdict.call === "fail" && !mayRetry && !said.committed);
       if (!hasEndedEarly || !steps.startRollback(outcome === "cancel" ? "" : describe(worked.error).error))
-        return { ...worked, outcome };
+        return { worked: { ...worked, outcome }, steps };
       beforeRollback = { outcome, error: worked.error };
       said.committed = undefined;
     }
@@ -303,10 +305,13 @@ async function runJob(
 
 async function runChild(worker: Worker, request: EnqueueRequest, id: string): Promise<Partial<StepRecord> | undefined> {
   if (!worker.handlings.get(request.queue)) return undefined;
-  const { outcome, result, error } = await runJob(worker, request, id, 1, { retry: true });
+  const { worked, steps } = await runJob(worker, request, id, 1, { retry: true });
+  const { outcome, result, error } = worked;
   if (outcome === "complete") return { resultJson: jsonText(result, "result") };
-  if (outcome === "cancel") return { error: "The child job was cancelled.", errorReason: "CHILD_CANCELLED" };
-  return error === undefined ? undefined : { error: describe(error).error, errorReason: "CHILD_DEAD" };
+  const undos = steps.undosAsChild;
+  if (outcome === "cancel") return { error: "The child job was cancelled.", errorReason: "CHILD_CANCELLED", ...undos };
+  const errorReason = undos.blocksRollback ? "CHILD_UNDO_FAILED" : "CHILD_DEAD";
+  return error === undefined ? undefined : { error: describe(error).error, errorReason, ...undos };
 }
 
 function summarize(verdict: Verdict, said: Recording, more: JobSteps & Pick<Worked, "limits">): Worked {

@@ -1083,8 +1083,9 @@ type RetryJobRequest struct {
 	KeepSteps bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	// Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
 	// that work is repeated, which can charge a card whose refund has failed. By itself, it continues a rollback without the
-	// children that have not undone their steps. Set it only if nothing is left to undo, or if you have undone it in another
-	// way. With `from_step`, it also confirms that none of the kept steps was undone. You need the permission `jobs:approve`.
+	// children that have not undone their steps, and skips the undos of their calls. Set it only if nothing is left to undo,
+	// or if you have undone it in another way. With `from_step`, it also confirms that none of the kept steps was undone.
+	// You need the permission `jobs:approve`.
 	Force bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
 	// Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example, `scheduled`
 	// keeps a second click on "Send now" from repeating a job that has just completed. If you list `active`, a running job is

@@ -379,7 +379,7 @@ type StepRecord struct {
 	UndoVersion uint32 `protobuf:"varint,40,opt,name=undo_version,json=undoVersion,proto3" json:"undo_version,omitempty"`
 	// True if the call's child has ended without undoing its steps. The job's own undos do not run until it has.
 	BlocksRollback bool `protobuf:"varint,41,opt,name=blocks_rollback,json=blocksRollback,proto3" json:"blocks_rollback,omitempty"`
-	// The version at which `blocks_rollback` or `child_has_undos` last changed after the call had got its outcome.
+	// The version at which `blocks_rollback`, `child_has_undos` or `child_undone` last changed after the call had got its outcome.
 	ChildCheckedVersion uint32 `protobuf:"varint,42,opt,name=child_checked_version,json=childCheckedVersion,proto3" json:"child_checked_version,omitempty"`
 	// True if the call's child, or one of its descendants, has completed steps that have undos. A completed job does not
 	// run those, so a rollback stops at this call unless the call has an undo of its own.
@@ -387,8 +387,12 @@ type StepRecord struct {
 	// True if the job was imported without the child of this call, which had not completed. `child_job_id` is then the ID
 	// that the child had before the export, and a retry cannot continue that child.
 	ChildNotImported bool `protobuf:"varint,44,opt,name=child_not_imported,json=childNotImported,proto3" json:"child_not_imported,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// True if the work of the call's child has already been undone, so that the call's own undo does not run. Either the child
+	// has rolled back, or a retry with `force` has confirmed that its work was undone in another way. In a rollback, the
+	// server records the skipped undo as a completed step `NAME~undo`, which has this field too.
+	ChildUndone   bool `protobuf:"varint,45,opt,name=child_undone,json=childUndone,proto3" json:"child_undone,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
@@ -711,6 +715,13 @@ func (x *StepRecord) GetChildHasUndos() bool {
 func (x *StepRecord) GetChildNotImported() bool {
 	if x != nil {
 		return x.ChildNotImported
+	}
+	return false
+}
+
+func (x *StepRecord) GetChildUndone() bool {
+	if x != nil {
+		return x.ChildUndone
 	}
 	return false
 }
@@ -2360,7 +2371,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb1\f\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd4\f\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -2409,7 +2420,8 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x0fblocks_rollback\x18) \x01(\bR\x0eblocksRollback\x122\n" +
 	"\x15child_checked_version\x18* \x01(\rR\x13childCheckedVersion\x12&\n" +
 	"\x0fchild_has_undos\x18+ \x01(\bR\rchildHasUndos\x12,\n" +
-	"\x12child_not_imported\x18, \x01(\bR\x10childNotImported\"\xbe\x04\n" +
+	"\x12child_not_imported\x18, \x01(\bR\x10childNotImported\x12!\n" +
+	"\fchild_undone\x18- \x01(\bR\vchildUndone\"\xbe\x04\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
 	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +

@@ -1381,6 +1381,7 @@ export interface StepRecord {
   child_checked_version?: number;
   child_has_undos?: boolean;
   child_not_imported?: boolean;
+  child_undone?: boolean;
 }
 
 export interface UnreadSignal {

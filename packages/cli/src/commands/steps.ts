@@ -29,7 +29,7 @@ export const steps: CommandSpec = {
       columns: [
         { title: "STEP", value: (step) => step.name },
         { title: "KIND", value: (step) => step.kind },
-        { title: "STATE", value: (step) => (step.kind === "rollback" ? "started" : step.state) },
+        { title: "STATE", value: stateOf },
         { title: "STARTED", value: (step) => session.time(step.started_at), wide: true },
         { title: "DURATION", value: duration, right: true },
         { title: "COST", value: (step) => step.usage?.cost_usd?.toFixed(6), right: true, wide: true },
@@ -52,6 +52,14 @@ export const steps: CommandSpec = {
   },
 };
 
+/** The server records an undo as completed if it is not needed, because the call's child has been undone. */
+const isSkippedUndo = (step: StepRecord): boolean => step.kind === "run" && Boolean(step.child_undone);
+
+function stateOf(step: StepRecord): string | undefined {
+  if (step.kind === "rollback") return "started";
+  return isSkippedUndo(step) ? "skipped" : step.state;
+}
+
 function duration({ started_at, finished_at }: StepRecord): string | undefined {
   return started_at && finished_at && shortDuration(Date.parse(finished_at) - Date.parse(started_at));
 }
@@ -70,6 +78,7 @@ function describeWait(step: StepRecord): string | undefined {
 
 function describeOutcome(step: StepRecord): string | undefined {
   if (step.kind === "rollback") return `after ${step.error ? `this error: ${step.error}` : "a cancellation"}`;
+  if (isSkippedUndo(step)) return "the child's work was already undone";
   const result = JSON.stringify(step.result);
   switch (step.trigger) {
     case "answer":

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { StepKind, StepRecordSchema, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { expect, it } from "vitest";
-import { groupSteps, predecessorsOf } from "./steps.js";
+import { groupSteps, outcomeText, predecessorsOf, statusOf } from "./steps.js";
 
 const step = (name: string, afterVersion: number, finishedVersion: number, kind = StepKind.RUN) =>
   create(StepRecordSchema, {
@@ -33,4 +33,9 @@ it("puts a rollback and its undos after the job's other steps", () => {
   const rollback = { ...step("~rollback", 0, 2, StepKind.ROLLBACK), createdVersion: 2 };
   const undo = { ...step("charge~undo", 0, 4), createdVersion: 3 };
   expect(predecessorsOf(groupSteps([step("charge", 0, 1), rollback, undo]))).toEqual([[], [0], [1]]);
+});
+
+it("says why the undo of a call did not run", () => {
+  const undo = { ...step("payment~undo", 0, 4), childUndone: true };
+  expect([statusOf(undo).word, outcomeText(undo, 0)]).toEqual(["skipped", expect.stringContaining("already undone")]);
 });

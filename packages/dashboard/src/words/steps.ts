@@ -10,6 +10,8 @@ export const isFailed = (step: StepRecord): boolean => step.state === StepState.
 const isWait = ({ kind }: StepRecord): boolean => kind === StepKind.WAIT || kind === StepKind.QUESTION;
 export const isPartOfRollback = ({ kind, name }: StepRecord): boolean =>
   kind === StepKind.ROLLBACK || name.endsWith("~undo");
+/** The server records an undo as completed if it is not needed, because the call's child has been undone. */
+const isSkippedUndo = (step: StepRecord): boolean => step.kind === StepKind.RUN && step.childUndone;
 const isOpenQuestion = (step: StepRecord): boolean => isOpen(step) && step.question !== "";
 
 /** Returns the step's kind as the handler's author thinks of it. The server stores the last three as waits. */
@@ -32,6 +34,7 @@ export interface Status {
 export function statusOf(step: StepRecord): Status {
   const kind = kindOf(step);
   if (kind === "rollback") return { state: "cancelled", word: "started" };
+  if (isSkippedUndo(step)) return { state: "completed", word: "skipped" };
   if (isFailed(step)) return { state: "dead", word: "failed" };
   if (step.state === StepState.CANCELLED) return { state: "cancelled", word: "cancelled" };
   if (isOpen(step)) {
@@ -74,6 +77,7 @@ export function waitText(step: StepRecord, nowMs: number): string {
 export function outcomeText(step: StepRecord, nowMs: number): string {
   if (step.kind === StepKind.ROLLBACK)
     return `after ${step.error ? `this error: ${firstLine(step.error)}` : "a cancellation"}`;
+  if (isSkippedUndo(step)) return "skipped, because the child’s work was already undone";
   const isSleep = kindOf(step) === "sleep";
   if (isOpen(step)) {
     const deadlineMs = isSleep ? undefined : deadlineOf(step);

@@ -6,10 +6,12 @@ import { deadlock, failIfDeadlocked } from "./deadlocks.js";
 import { retryFinishedJob } from "./operator-verbs.js";
 import {
   addRollback,
+  hasUndoneItsWork,
   hasUndosLeft,
   isRollbackUnfinished,
   isWithdrawn,
   markChildHasUndos,
+  markChildUndone,
   requireUndo,
   rollbackOf,
 } from "./rollback.js";
@@ -39,6 +41,7 @@ export function reopenStep(state: State, job: Job, step: Step): void {
       finishedAtMs: undefined,
       dormant,
     });
+  if (!dormant) markChildUndone(job, step, false);
   if (step.kind === "run") step.made = ++state.made;
   else if (!dormant) state.endings.push(() => failIfDeadlocked(state, job, step));
 }
@@ -70,6 +73,7 @@ function continueChild(state: State, parent: Job, call: Step, child: Job): void 
   const undos = {
     childUndoUnfinished: hasSkippedUndos || unfinishedUndos(child).length > 0,
     blocksRollback: hasSkippedUndos && !call.detached,
+    childUndone: child.state !== "completed" && !call.detached && hasUndoneItsWork(child),
   };
   const cancel = () => cancelWithJob(state, parent, Object.assign(call, undos));
   const retry = (rollsBack = false) =>
@@ -77,7 +81,7 @@ function continueChild(state: State, parent: Job, call: Step, child: Job): void 
   if (child.state === "completed") {
     if (hasUndosLeft(child)) markChildHasUndos(parent, call);
     finishStep(state, parent, call, { result: child.result, ...undos });
-    if (rollbackOf(parent)) requireUndo(parent, call);
+    if (rollbackOf(parent)) requireUndo(state, parent, call);
   } else if (rollbackOf(parent)) {
     const wasUndoing = continuesUndoing(child, {});
     const failure = { errorReason: "CHILD_UNDO_FAILED", childUndoUnfinished: true, blocksRollback: true };
@@ -143,6 +147,7 @@ export function reattachChild(state: State, child: Job): void {
   }
   if (!isOpen(origin[1])) reopenStep(state, ...origin);
   origin[1].dormant = undefined;
+  markChildUndone(...origin, false);
   child.inStartedWorkflow = true;
   if (origin[0].cancellation?.calls.includes(origin[1])) alignChild(state, ...origin);
 }

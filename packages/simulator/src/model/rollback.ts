@@ -25,19 +25,48 @@ export const isPartOfRollback = (step: Step): boolean => step.kind === "rollback
 export const blocksRollback = (step: Step): boolean => step.blocksRollback && !isOpen(step);
 export const isWithdrawn = (step: Step): boolean => step.errorReason === "STEP_CANCELLED";
 
-/** Returns the steps whose undos have not completed, latest first. */
+/** Returns the steps that have yet to be undone, latest first. */
 export const stepsToUndo = (job: Job): Step[] =>
-  job.steps.filter(({ name, undoKey }) => undoKey && findStep(job, `${name}~undo`)?.state !== "completed").reverse();
+  job.steps
+    .filter(
+      ({ name, undoKey, childUndone }) =>
+        undoKey && !childUndone && findStep(job, `${name}~undo`)?.state !== "completed",
+    )
+    .reverse();
 
 export const hasUndosLeft = (job: Job): boolean =>
   stepsToUndo(job).length > 0 || job.steps.some((one) => one.blocksRollback);
 export const isRollbackUnfinished = (job: Job): boolean => rollbackOf(job) !== undefined && hasUndosLeft(job);
 
+/** Reports whether a child that has not completed leaves nothing for its call's undo to reverse. */
+export function hasUndoneItsWork(child: Job): boolean {
+  const work = child.steps.filter(({ kind, childJobId }) => kind === "run" || childJobId);
+  if (work.length === 0 || hasUndosLeft(child)) return false;
+  return work.some(({ undoKey }) => undoKey)
+    ? work.every(({ undoKey, childHasUndos }) => undoKey || !childHasUndos)
+    : work.every(({ childUndone }) => childUndone);
+}
+
+/** Records the undo of a call as completed if its child has been undone. */
+export function skipNeedlessUndo(state: State, job: Job, call: Step): void {
+  const name = `${call.name}~undo`;
+  const isNeedless = call.undoKey && call.childUndone && !call.blocksRollback && !isOpen(call);
+  if (!isNeedless || !rollbackOf(job) || findStep(job, name)) return;
+  const record = addStep(state, job, { name, afterVersion: 0, inserted: true });
+  changeStep(state, job, record, { kind: "run", state: "completed", childUndone: true });
+}
+
+export function markChildUndone(job: Job, call: Step, childUndone: boolean): void {
+  if (call.childUndone === childUndone) return;
+  Object.assign(call, { childUndone, version: ++job.stepsVersion });
+  if (!isOpen(call)) call.childCheckedVersion = call.version;
+}
+
 export const onlyDeclaresUndo = ({ undoKey, begin, call, reserveUsd }: StepWrite): boolean =>
   Boolean(undoKey) && !begin && !call && !reserveUsd;
 
 /** Gives a step its undo, unless the step has never started. */
-export function declareUndo(job: Job, { name, undoKey }: StepWrite): void {
+export function declareUndo(state: State, job: Job, { name, undoKey }: StepWrite): void {
   const step = findStep(job, name);
   if (!undoKey || !step || step.undoVersion) return;
   const mayHaveRun = step.begunFence || step.failures > 0 || step.state === "completed" || isWithdrawn(step);
@@ -45,11 +74,12 @@ export function declareUndo(job: Job, { name, undoKey }: StepWrite): void {
   step.undoKey = undoKey;
   step.undoVersion = step.version = ++job.stepsVersion;
   job.hadUndo = true;
+  skipNeedlessUndo(state, job, step);
 }
 
 /** Makes a rollback need an undo for a call whose completed child has undos. */
-export function requireUndo(job: Job, { name, childHasUndos, childJobId }: Step): void {
-  if (childHasUndos && job.hadUndo) declareUndo(job, { name, afterVersion: 0, undoKey: childJobId });
+export function requireUndo(state: State, job: Job, { name, childHasUndos, childJobId }: Step): void {
+  if (childHasUndos && job.hadUndo) declareUndo(state, job, { name, afterVersion: 0, undoKey: childJobId });
 }
 
 /** Returns the reason for which the rules of undos reject a write. */
@@ -122,7 +152,7 @@ export function addRollback(state: State, job: Job, error?: string, isRetry = fa
       reopenStep(state, job, step);
       step.onlyChecksChild = !isRetry;
     }
-  for (const step of steps) requireUndo(job, step);
+  for (const step of steps) requireUndo(state, job, step);
   startCancelling(state, job);
 }
 
@@ -142,6 +172,7 @@ export const callsBeforeUndos = (job: Job): Step[] =>
 
 /** Cancels the children of a job that is rolling back, and suspends the job for them at the end of the command. */
 export function stopChildren(state: State, job: Job): void {
+  for (const step of inOrderOfChange(job.steps)) skipNeedlessUndo(state, job, step);
   job.cancellation!.calls = callsBeforeUndos(job).filter((call) => !call.uncancellable);
   for (const call of job.cancellation!.calls) alignChild(state, job, call);
   state.endings.push(() => {

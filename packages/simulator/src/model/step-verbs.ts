@@ -120,7 +120,7 @@ function update(state: State, given: StepUpdate): StepUpdateOutcome {
       else writeRun(state, job, write, spending);
       if (!known) noteNewStep(job, findStep(job, write.name));
     }
-    declareUndo(job, write);
+    declareUndo(state, job, write);
   }
   const attemptsLeft = Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
   enforceBudgets(state, job, spending);
@@ -160,6 +160,7 @@ export function addStep(state: State, job: Job, write: StepWrite, asks = true): 
     blocksRollback: false,
     childHasUndos: false,
     childNotImported: false,
+    childUndone: false,
     childCheckedVersion: 0,
     name: write.name,
     kind: kindOf(write),

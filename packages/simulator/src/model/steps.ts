@@ -26,6 +26,7 @@ import {
   callsThatMayAct,
   callsThatMayRollBack,
   hasCallerWithUndo,
+  hasUndoneItsWork,
   hasUndosLeft,
   isPartOfRollback,
   isRollbackUnfinished,
@@ -33,9 +34,11 @@ import {
   isWithdrawn,
   markBlocking,
   markChildHasUndos,
+  markChildUndone,
   mayLeaveUndos,
   requireUndo,
   rollbackOf,
+  skipNeedlessUndo,
 } from "./rollback.js";
 import type { Job, State } from "./state.js";
 import { overtakenCalls, unfinishedUndos } from "./unfinished-undos.js";
@@ -96,6 +99,7 @@ export function finishStep(state: State, job: Job, step: Step, outcome: Partial<
       noteFinished(job, wait);
       finished.push(wait.name);
     }
+  skipNeedlessUndo(state, job, step);
   if (!step.inserted) job.attemptsBefore = job.attempt - (job.state === "active" ? 1 : 0);
   updateSuspension(state, job);
 }
@@ -223,6 +227,8 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
   const leavesUndos = outcome === "succeeded" && mayLeaveUndos(state, child);
   if (caller && call && (isOpen(call) || isWithdrawn(call)) && (childHasUndos || leavesUndos))
     markChildHasUndos(caller, call);
+  const childUndone = outcome !== "succeeded" && !call?.detached && hasUndoneItsWork(child);
+  if (caller && call && !isOpen(call) && isWithdrawn(call) && childUndone) markChildUndone(caller, call, true);
   const errorReason = { failed: "CHILD_DEAD", cancelled: "CHILD_CANCELLED", deleted: "CHILD_DELETED" }[
     outcome as string
   ];
@@ -232,8 +238,10 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
     if (!parent || !step) return;
     step.childUndoUnfinished = childUndoUnfinished;
     step.blocksRollback = hasSkippedUndos && !step.detached;
+    const isUndoFailure = wasRollingBack || (wasUndoing && parent.cancellation?.calls.includes(step));
+    step.childUndone = childUndone && !isUndoFailure;
     if (outcome === "cancelled" && parent.cancellation?.calls.includes(step)) cancelWithJob(state, parent, step);
-    else if (wasRollingBack || (wasUndoing && parent.cancellation?.calls.includes(step))) {
+    else if (isUndoFailure) {
       const childError = error.slice(0, 1024) || "The child job is dead.";
       finishStep(state, parent, step, {
         state: "failed",
@@ -243,7 +251,7 @@ export function reportToParent(state: State, child: Job, outcome: JobOutcome, re
         blocksRollback: !step.detached,
       });
     } else finishStep(state, parent, step, errorReason ? { state: "failed", errorReason } : { result });
-    if (rollbackOf(parent)) requireUndo(parent, step);
+    if (rollbackOf(parent)) requireUndo(state, parent, step);
   });
 }
 
@@ -366,6 +374,7 @@ export function rewindSteps(state: State, job: Job, options: RetryOptions) {
   for (const call of force && !startsOver ? inOrderOfChange(job.steps).filter(blocksRollback) : []) {
     call.childCheckedVersion = call.version = ++job.stepsVersion;
     call.blocksRollback = call.childUndoUnfinished = false;
+    call.childUndone = true;
     call.errorReason ||= "JOB_CANCELLED";
   }
   for (const call of continued) reopenStep(state, job, call);

@@ -2019,10 +2019,10 @@ class ClientBase(Calls):
                 `jobs:approve`, because the records that are kept can contradict the new result.
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
                 `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
-                failed. By itself, it continues a rollback without the children that have not undone their steps.
-                Set it only if nothing is left to undo, or if you have undone it in another way. With
-                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
-                `jobs:approve`.
+                failed. By itself, it continues a rollback without the children that have not undone their steps,
+                and skips the undos of their calls. Set it only if nothing is left to undo, or if you have undone
+                it in another way. With `from_step`, it also confirms that none of the kept steps was undone. You
+                need the permission `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
                 has just completed. If you list `active`, a running job is taken from its worker, and can start
@@ -3689,10 +3689,10 @@ class SyncClientBase(SyncCalls):
                 `jobs:approve`, because the records that are kept can contradict the new result.
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
                 `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
-                failed. By itself, it continues a rollback without the children that have not undone their steps.
-                Set it only if nothing is left to undo, or if you have undone it in another way. With
-                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
-                `jobs:approve`.
+                failed. By itself, it continues a rollback without the children that have not undone their steps,
+                and skips the undos of their calls. Set it only if nothing is left to undo, or if you have undone
+                it in another way. With `from_step`, it also confirms that none of the kept steps was undone. You
+                need the permission `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
                 has just completed. If you list `active`, a running job is taken from its worker, and can start

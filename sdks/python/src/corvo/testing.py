@@ -322,7 +322,8 @@ async def work(
         signals: The signals that the job has been sent, as a list of values for each name: `{"paid": [True]}`.
         answers: The answers to `job.approval`, by the step's name.
         children: The results of child jobs by the step's name, such as `translate/0`, in the order in which they
-            finish. An exception means that the child is dead. The children's own handlers do not run.
+            finish. An exception means that the child is dead. The children's own handlers do not run, so no child
+            rolls back, and the undo of a dead child's call runs.
         cancel_at: The name of a step. The job is asked to cancel when the handler starts that step, which then raises
             `JobCancelled`. Once the handler has undone its steps, the outcome is `cancel`.
         on_error, middleware, around_job: The hooks that you would give to the worker.

@@ -82,6 +82,7 @@ export class StepRecordReader extends Reader {
   childCheckedVersion = -0;
   childHasUndos = false;
   childNotImported = false;
+  childUndone = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -150,6 +151,7 @@ export class StepRecordReader extends Reader {
     this.childCheckedVersion = 0;
     this.childHasUndos = false;
     this.childNotImported = false;
+    this.childUndone = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -871,6 +873,22 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
+        case 45: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16777216) !== 0) this.hasUnknown = true;
+          seen |= 16777216;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.childUndone = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.childUndone = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -924,6 +942,7 @@ export const StepRecordTag = {
   childCheckedVersion: 336,
   childHasUndos: 344,
   childNotImported: 352,
+  childUndone: 360,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -970,6 +989,7 @@ export interface StepRecordInit {
   childCheckedVersion?: number;
   childHasUndos?: boolean;
   childNotImported?: boolean;
+  childUndone?: boolean;
 }
 
 let startedAtOfStepRecord = 0;
@@ -1036,6 +1056,7 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.childCheckedVersion !== undefined && init.childCheckedVersion !== 0) putUint32(w, 336, init.childCheckedVersion);
   if (init.childHasUndos !== undefined && init.childHasUndos) putBool(w, 344, init.childHasUndos);
   if (init.childNotImported !== undefined && init.childNotImported) putBool(w, 352, init.childNotImported);
+  if (init.childUndone !== undefined && init.childUndone) putBool(w, 360, init.childUndone);
 }
 
 /** Reads corvo.v1.StepWrite. */

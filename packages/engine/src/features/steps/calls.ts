@@ -34,8 +34,8 @@ import { failIfDeadlocked } from "./deadlocks.js";
 import { finishStep } from "./finish.js";
 import { stopListening } from "./listeners.js";
 import { addStep, changeStep, countedSize, findStep, hasRoom, hasUndo, readStep, workOfRow } from "./records.js";
-import { markBlocking, markChildHasUndos, mayLeaveUndos, requireUndo } from "./rollback.js";
-import { hasUndosLeft, isRollbackUnfinished } from "./rollback-records.js";
+import { markBlocking, markChildHasUndos, markChildUndone, mayLeaveUndos, requireUndo } from "./rollback.js";
+import { hasUndoneItsWork, hasUndosLeft, isRollbackUnfinished } from "./rollback-records.js";
 import { isWithdrawn } from "./selection.js";
 import { findJournal, findRun, orphanTable, type Run, type Step, stepsOf, stepTable, usesSteps } from "./tables.js";
 import { isUndoing } from "./undoing-children.js";
@@ -147,7 +147,11 @@ export function reportToParent(
   const own = state === JobState.completed ? findRun(s, row) : undefined;
   const leavesUndos = own !== undefined && mayLeaveUndos(own);
   if (childHasUndos || leavesUndos) markChildHasUndos(findRun(s, liveJobRow(s, call.jobSeq))!, call);
-  if (!call.isOpen) return;
+  if (!call.isOpen) {
+    // The child may have been purged by the time that its parent rolls back.
+    if (undos.childUndone) markChildUndone(findRun(s, liveJobRow(s, call.jobSeq))!, call, true);
+    return;
+  }
   const { serial } = call;
   const seq = s.jobs.seq(row);
   const text = change === undefined ? noBytes : resultOrError(state, change);
@@ -176,11 +180,13 @@ function mayHaveWorkToUndo(state: number, steps: Uint8Array[]): boolean {
   return (state !== JobState.completed && hasUndosLeft(steps)) || (state !== 0 && unfinishedUndos(steps).length > 0);
 }
 
-/** Returns the fields of a call that say what its child, which has ended with these records, has not undone. */
+/** Returns the fields of a call that say what its child, which has ended with these records, has and has not undone. */
 export function undosOfChild(call: Step, state: number, steps: Uint8Array[]): StepRecordInit {
+  const mustUndo = state !== JobState.completed && !readStep(call).detached;
   return {
     childUndoUnfinished: mayHaveWorkToUndo(state, steps),
-    blocksRollback: state !== JobState.completed && hasUndosLeft(steps) && !readStep(call).detached,
+    blocksRollback: mustUndo && hasUndosLeft(steps),
+    childUndone: mustUndo && hasUndoneItsWork(steps),
   };
 }
 

@@ -31,7 +31,7 @@ import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
 import { changeStep, findStep, nameOf, readStep, withoutOutcome, workOfRow } from "./records.js";
-import { addRollback, markChildHasUndos, requireUndo } from "./rollback.js";
+import { addRollback, markChildHasUndos, markChildUndone, requireUndo } from "./rollback.js";
 import { hasUndosLeft } from "./rollback-records.js";
 import { continuesUndoing, isFailedUndo, isWithdrawn } from "./selection.js";
 import {
@@ -80,6 +80,7 @@ export function reopenCall(run: Run, call: Step): void {
   else {
     const childJournal = findJournal(s, child);
     if (childJournal !== undefined) childJournal.hasReportedUndos = false;
+    markChildUndone(run, call, false);
     failLaterIfDeadlocked(run, call);
   }
 }
@@ -338,6 +339,7 @@ export function reattachChild(s: State, row: number, job: ArchivedJobReader, que
   }
   if (!call.isOpen) awaitChildAgain(run, call);
   endDormancy(run, call);
+  markChildUndone(run, call, false);
   markStartedWorkflow(s, row);
   if (call.isCancelling) alignChildLater(run, call);
 }

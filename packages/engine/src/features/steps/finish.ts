@@ -10,6 +10,7 @@ import { endsWithChild, jobCancelled, noteFinished } from "./cancellation.js";
 import { isInTime, listening, stopListening } from "./listeners.js";
 import { asHold, awaitedQuestion } from "./questions.js";
 import { changeStep, nameOf, readStep } from "./records.js";
+import { skipNeedlessUndo } from "./rollback.js";
 import type { Run, Step } from "./tables.js";
 import { cancellingCalls } from "./undoing-children.js";
 import { indexAwaitedSteps } from "./waiting.js";
@@ -40,6 +41,7 @@ export function finishStep(run: Run, step: Step, outcome: StepRecordInit): void 
       finished.push(close(run, wait, result));
     }
   }
+  skipNeedlessUndo(run, step);
   // A handler that invents a new step name in every run would otherwise never use up its attempts.
   if (!inserted) resetAttempts(run);
   if (s.jobs.hasFlag(row, suspendedFlag) && (isQuestion || journal.needed <= 0)) resumeOrWait(run);

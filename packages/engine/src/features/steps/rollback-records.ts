@@ -22,6 +22,9 @@ export const isPartOfRollback: Selection = (r) => r.kind === StepKind.ROLLBACK |
 /** Such a step may have had its effect. It is reopened to run again, because removing its record would lose its undo. */
 export const isUnfinishedWithUndo: Selection = (r) => hasUndo(r) && r.state !== StepState.COMPLETED;
 
+/** A call whose child has rolled back has nothing left to undo. */
+export const needsUndo: Selection = (r) => hasUndo(r) && !r.childUndone;
+
 /** A child that has not undone its steps stops its parent's rollback, as a failed undo of the parent would. */
 export const blocksRollback: Selection = (r) => r.blocksRollback;
 
@@ -34,9 +37,20 @@ export function hasUndosLeft(steps: Uint8Array[]): boolean {
   return stepsToUndo(steps).length > 0 || hasBlockingChild(steps);
 }
 
-/** Returns the names of the steps whose undos have not completed, in the order in which those run. */
+/**
+ * Reports whether a job that has ended without completing has left nothing for its caller's undo to reverse. A job with undos
+ * is responsible for all of its work. A job without undos only counts if it has done nothing but call children that have rolled back.
+ */
+export function hasUndoneItsWork(steps: Uint8Array[]): boolean {
+  const has = (test: Selection): boolean => steps.some((bytes) => test(record.read(bytes)));
+  if (hasUndosLeft(steps)) return false;
+  if (has(hasUndo)) return !has((r) => r.childHasUndos && !hasUndo(r));
+  return has((r) => r.childUndone) && !has((r) => (r.kind === StepKind.RUN || hasChild(r)) && !r.childUndone);
+}
+
+/** Returns the names of the steps that have yet to be undone, in the order in which their undos run. */
 export function stepsToUndo(steps: Uint8Array[]): string[] {
-  const undoable = steps.filter((bytes) => hasUndo(record.read(bytes)));
+  const undoable = steps.filter((bytes) => needsUndo(record.read(bytes)));
   if (undoable.length === 0) return [];
   const namesOf = (some: Uint8Array[]): string[] => some.map((bytes) => nameOf(record.read(bytes)));
   const completed = new Set(namesOf(steps.filter((bytes) => record.read(bytes).state === StepState.COMPLETED)));

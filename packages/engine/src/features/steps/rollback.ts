@@ -32,6 +32,17 @@ export function declareUndo(run: Run, name: string, undoKey: string): void {
   const mayHaveRun = step.begunFence > 0 || r.failures > 0 || r.state === StepState.COMPLETED || isWithdrawn(r);
   if (r.undoVersion > 0 || !(step.kind === StepKind.RUN ? mayHaveRun : hasChild(r))) return;
   changeStep(run, step, { undoKey, undoVersion: run.journal.version + 1 });
+  skipNeedlessUndo(run, step);
+}
+
+/** If a call's child has been undone, this records the call's undo as completed, so that no worker reverses that work again. */
+export function skipNeedlessUndo(run: Run, call: Step): void {
+  if (!run.journal.hasRollback || call.isOpen) return;
+  const r = readStep(call);
+  if (!r.childUndone || !hasUndo(r) || r.blocksRollback) return;
+  const name = nameOf(r) + undoSuffix;
+  if (findStep(run, name) === undefined)
+    addStep(run, name, { kind: StepKind.RUN, state: StepState.COMPLETED, inserted: true, childUndone: true });
 }
 
 /**
@@ -126,6 +137,12 @@ export function markChildHasUndos(run: Run, call: Step): void {
   changeStep(run, call, { childHasUndos: true, ...(!call.isOpen && { childCheckedVersion: run.journal.version + 1 }) });
 }
 
+/** Records that a call's child has rolled back, or that this is no longer true because the child is running again. */
+export function markChildUndone(run: Run, call: Step, childUndone: boolean): void {
+  if (readStep(call).childUndone === childUndone) return;
+  changeStep(run, call, { childUndone, ...(!call.isOpen && { childCheckedVersion: run.journal.version + 1 }) });
+}
+
 /** Records that a job is rolling back, and stops its steps. With `isRetry`, its children run the undos that they have left. */
 export function addRollback(run: Run, { error, isRetry }: { error?: Uint8Array; isRetry?: boolean }): void {
   const steps = allSteps(run);
@@ -155,6 +172,7 @@ export function addRollback(run: Run, { error, isRetry }: { error?: Uint8Array; 
 export function continueRollback(run: Run): void {
   const { s, row, journal } = run;
   const seq = s.jobs.seq(row);
+  for (const step of allSteps(run)) skipNeedlessUndo(run, step);
   const cancellation = cancellationTable.findOrAdd(s, journal.namespace, numericKey(seq));
   Object.assign(cancellation, { isRaised: true, handledVersion: journal.version, hasStartedUndos: false });
   s.jobs.setFlag(row, cancellingFlag);
@@ -184,6 +202,7 @@ export function giveUpBlockingChildren(run: Run): void {
         errorReason: step.load().errorReason || "JOB_CANCELLED",
         blocksRollback: false,
         childUndoUnfinished: false,
+        childUndone: true,
         childCheckedVersion: run.journal.version + 1,
       });
 }
@@ -216,7 +235,7 @@ export function rollbackWriteRefusal(run: Run | undefined, name: string, isFunct
   if (findCancellation(run)?.hasStartedUndos) return undefined;
   const failed = allSteps(run).find((step) => !step.isOpen && blocksRollback(readStep(step)));
   if (failed === undefined) return undefined;
-  const message = `it cannot run before the child job ${childIdOf(failed)} of step ${quoted(nameOf(readStep(failed)))} has undone its steps. A retry of this job lets the child do that. If the child no longer exists or cannot be retried, undo its work in another way, delete it, and retry this job with "force" (--force).`;
+  const message = `it cannot run before the child job ${childIdOf(failed)} of step ${quoted(nameOf(readStep(failed)))} has undone its steps. A retry of this job lets the child do that. If the child no longer exists or cannot be retried, undo its work in another way, delete it, and retry this job with "force" (--force). The undo of its call will then not run.`;
   return refuse("INVALID_VALUE", message);
 }
 

@@ -23,6 +23,7 @@ import {
   isPartOfRollback,
   isRollbackUnfinished,
   isUndo,
+  needsUndo,
   rollbackRetryRefusal,
   startsOver,
   stepsToUndo,
@@ -67,7 +68,7 @@ export function retryRefusal(job: ArchivedJobReader, options: RetryOptions): Ref
 /** Reports whether a retry would start a step afresh whose undo has not run, as after a forced cancellation. */
 function losesUndo(steps: Uint8Array[], options: RetryOptions): boolean {
   const isRepeated = selectRepeated(steps, options);
-  return startsOver(options) && steps.some((bytes) => hasUndo(record.read(bytes)) && isRepeated(record));
+  return startsOver(options) && steps.some((bytes) => needsUndo(record.read(bytes)) && isRepeated(record));
 }
 
 function continuesRollback(steps: Uint8Array[], options: RetryOptions): boolean {

@@ -170,6 +170,7 @@ function isWellFormed(step: StepRecord): boolean {
   if (kind === StepKind.ROLLBACK || step.name === rollbackName || step.name.endsWith(undoSuffix)) return false;
   if (step.undoKey !== "" && (step.undoVersion === 0 || (kind !== StepKind.RUN && kind !== StepKind.CALL)))
     return false;
+  if (step.childUndone && (kind !== StepKind.CALL || state === StepState.COMPLETED)) return false;
   if (!isOpen(step)) return resultJson === "" || isJson(resultJson);
   if (resultJson !== "" || step.finishedVersion + step.handledVersion > 0) return false;
   if ((kind === StepKind.QUESTION) !== (question !== "")) return false;

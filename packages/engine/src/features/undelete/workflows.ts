@@ -30,6 +30,7 @@ import { failLaterIfDeadlocked } from "../steps/deadlocks.js";
 import { listenAgain } from "../steps/listeners.js";
 import { changeStep, insertStep, nameOf, readStep } from "../steps/records.js";
 import { restoreSignal } from "../steps/retry.js";
+import { markChildUndone } from "../steps/rollback.js";
 import {
   cancellationTable,
   carryOverTable,
@@ -127,6 +128,7 @@ function joinParent(s: State, row: number, job: ArchivedJobReader): void {
     call.childSeq = job.seq;
     countReturnedChild(s, job, s.queueOfJob(row));
     endDormancy(run, call);
+    markChildUndone(run, call, false);
   }
   if (run && call?.isOpen && !findHold(s, run.row, UndeleteCause.ORPHANED)) adopt(run, call);
   else if (!isDetached) holdFor(s, row, UndeleteCause.ORPHANED);

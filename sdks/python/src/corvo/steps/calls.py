@@ -278,8 +278,9 @@ class Steps:
                 get the recorded child. By default, that fails the attempt with `STEP_CHANGED`.
             uncancellable: True lets the child start and finish although this job has been asked to cancel, unless that
                 is forced. Set it for children that undo work, such as a refund.
-            undo: Reverses the child's work, like the `undo` of `step`. It runs after the child has finished. A child
-                that has not completed has already run its own undos. You cannot combine it with `detached`.
+            undo: Reverses the child's work, like the `undo` of `step`. It runs after the child has finished, unless
+                the child has rolled back with its own undos. So if the child's step voids a charge and this undo
+                refunds it, only one of them runs. You cannot combine it with `detached`.
             **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on`, `chain` or `batch_id`.
         """
         execution = await self._enter(name)
