@@ -6,7 +6,7 @@ import { Model } from "./model/model.js";
 import { type Coverage, checkProgram, checkSeed, Disagreement, noCoverage } from "./model-check.js";
 import { randomProgram } from "./program.js";
 import { randomFlowProgram } from "./program-flow.js";
-import { randomStepProgram, randomUndoProgram } from "./program-steps.js";
+import { randomFamilyRollbackProgram, randomStepProgram, randomUndoProgram } from "./program-steps.js";
 import { randomWaitProgram } from "./program-waits.js";
 
 const steps = 120;
@@ -154,6 +154,12 @@ test("engine and model agree on rollbacks", async () => {
   if (requestedSeed !== undefined) return;
   if (proving) console.log(`Engine and model agreed on ${coverage.programs} programs with undos.`);
   expect(undoOutcomes.filter((kind) => !coverage.outcomes.has(kind))).toEqual([]);
+});
+
+test("engine and model agree on the undos of calls whose children have rolled back", async () => {
+  const coverage = noCoverage();
+  await forEachSeed([1, 12, 16], 0.1, (seed) => checkSeed(seed, steps, coverage, randomFamilyRollbackProgram));
+  if (requestedSeed === undefined) expect([...coverage.outcomes.keys()]).toContain("undo skipped");
 });
 
 test.each([

@@ -183,7 +183,7 @@ export async function checkProgram(
 function countStepOutcomes({ state, steps, suspension, holds }: Job, outcomes: Map<string, number>): void {
   if (suspension) count(outcomes, `suspended and ${state}`);
   if (holds.some(({ kind }) => kind === "reservation")) count(outcomes, "held for a reservation");
-  for (const undo of steps.filter(isUndo)) count(outcomes, `undo ${undo.state}`);
+  for (const undo of steps.filter(isUndo)) count(outcomes, `undo ${undo.childUndone ? "skipped" : undo.state}`);
   if (steps.some(({ kind }) => kind === "rollback")) count(outcomes, `rollback of a ${state} job`);
   for (const step of steps)
     count(

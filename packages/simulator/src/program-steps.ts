@@ -73,6 +73,40 @@ export function randomUndoProgram(seed: number, steps: number): Step[] {
   return program;
 }
 
+/** Returns a program with a few small families, whose children often roll back before their parents do. */
+export function randomFamilyRollbackProgram(seed: number, steps: number): Step[] {
+  const rng = new Rng(seed ^ 0xfa3);
+  const mix = { run: 1, wait: 0, call: 5, reserve: 0, settle: 0, begin: 6, cancel: 1, skip: 0 };
+  const withUndo = (write: StepWrite): StepWrite =>
+    (write.begin || write.call?.detached === false) && !rng.oneIn(4) ? { ...write, undoKey: write.name } : write;
+  const next = (): Spec => {
+    const job = (among: JobSpec["among"]): JobSpec => ({ among, n: rng.below(12) });
+    switch (rng.weighted({ enqueue: 1, write: 14, fail: 6, fetch: 8, tick: 4, continueCall: 3, other: 8 })) {
+      case "enqueue":
+        return { do: "enqueue", job: randomJob(rng) };
+      case "write": {
+        const [items, undos] = [[withUndo(randomWrite(rng, mix))], some(rng, 3, 3, randomUndo)];
+        return { do: "writeSteps", items: [{ job: job("active"), fence: "right", items, undos }] };
+      }
+      case "fail":
+        return { do: "fail", job: job("active"), fence: "right", error: "boom", backtrace: "", final: true };
+      case "fetch":
+        return {
+          do: "fetchBatch",
+          count: 3,
+          from: { queues: [...queues], workerId: "w1", hostname: "", leaseDuration: 60 },
+        };
+      case "tick":
+        return { do: "tick" };
+      case "continueCall":
+        return { do: "continueCall", n: rng.below(12) };
+      case "other":
+        return randomSpec(rng, mix);
+    }
+  };
+  return Array.from({ length: steps }, () => ({ move: { byMs: 100 }, specs: some(rng, 1, 4, next) }));
+}
+
 function randomUndo(rng: Rng): Omit<StepWrite, "name"> {
   if (rng.oneIn(6)) return { afterVersion: 0, begin: true };
   const failure = rng.oneIn(5) ? { error: "boom", retryable: rng.oneIn(2) } : {};

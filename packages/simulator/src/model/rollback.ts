@@ -100,7 +100,7 @@ export function rollbackAckRefusal(job: Job): Outcome | undefined {
 /** Starts a running job's rollback if it needs one, and reports whether it did. A cancelled job has no `error`. */
 export function startRollback(state: State, job: Job, error?: string): boolean {
   const isBetweenUndos = hasCallerWithUndo(state, job) && callsThatMayAct(state, job).length > 0;
-  if (rollbackOf(job) || (stepsToUndo(job).length === 0 && !isBetweenUndos)) return false;
+  if (rollbackOf(job) || (!job.steps.some(({ undoKey }) => undoKey) && !isBetweenUndos)) return false;
   job.resumes = true;
   addRollback(state, job, error);
   return true;
