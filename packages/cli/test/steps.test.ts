@@ -232,7 +232,7 @@ test("an operator sees why the undo of a call did not run", async () => {
   await server.rest.post("steps", { updates: [{ ...lease, steps: [call] }] });
   const child = await fetched("charges");
   await server.rest.post("steps", { updates: [{ ...child, steps: [{ name: "charge", begin: true, undo_key: "k" }] }] });
-  await server.rest.post(`fail/${child.job_id}`, { error: "declined", final: true });
+  await server.rest.post(`release/${child.job_id}`, { cancel: true });
   const undo = { name: "charge~undo", run: {} };
   await server.rest.post("steps", { updates: [{ ...(await fetched("charges")), steps: [undo] }] });
   for (const { job_id } of [child, lease]) await server.rest.post(`fail/${job_id}`, { error: "declined", final: true });

@@ -144,8 +144,8 @@ export class InMemorySteps {
       ...this.list(cursor),
       state: "active",
       attemptsLeft: Math.max(0, this.job.maxRetries - this.attempts),
-      // The worker then asks before each function, so the cancellation can arrive exactly at its step.
-      cancelling: this.inputs.cancelAt !== undefined,
+      // The worker then asks before each function, so the cancellation can arrive exactly at its step, and an undo can be rejected.
+      cancelling: this.inputs.cancelAt !== undefined || this.records.has(rollbackName),
       lingerMs: this.lingerMs,
     };
   }
