@@ -1,3 +1,4 @@
+import { resolveServerOptions } from "@corvo/server";
 import { beforeEach, expect, test } from "vitest";
 import { freeSpace } from "../src/doctor/finding.js";
 import { fakeCli } from "./support/fake-server.js";
@@ -287,6 +288,19 @@ test("settings: every one that is wrong, by its flag; a directory that was named
   expect(code).toBe(1);
   expect(out).toMatch(
     /fail {2}settings +--bind: "x" has no port\n[^\n]*\nfail {2}settings +--retention: [\s\S]*fail {2}data +there is no directory \/nowhere\n/,
+  );
+});
+
+test("settings: a backup endpoint may be meant for corvo undelete, unless the backup's URL is set too", async () => {
+  const load = {
+    ...verifying().load,
+    server: async () => ({ ...(await wellMachine.load!.server!()), resolveServerOptions }),
+  };
+  const settingsWith = async (env: Record<string, string>) =>
+    (await corvo("doctor", { load, env })).out.match(/^\w+ +settings.*/m)![0];
+  expect(await settingsWith({ CORVO_BACKUP_ENDPOINT: "https://s3.example.com" })).toMatch(/^ok/);
+  expect(await settingsWith({ CORVO_BACKUP_ENDPOINT: "s3.example.com", CORVO_BACKUP_URL: "s3://acme/corvo" })).toMatch(
+    /^fail.*--backup-endpoint/,
   );
 });
 

@@ -29,8 +29,11 @@ function program(session: Session): Finding {
 async function readSettings(session: Session, { config }: Wanted): Promise<{ findings: Finding[]; dataDir?: string }> {
   const { resolveServerOptions } = await session.io.load.server();
   const path = config ?? session.io.env.CORVO_CONFIG;
+  // Commands such as `corvo undelete` read the endpoint too, so by itself it is not a setting of the server.
+  const { CORVO_BACKUP_ENDPOINT: _, ...withoutEndpoint } = session.io.env;
+  const env = withoutEndpoint.CORVO_BACKUP_URL ? session.io.env : withoutEndpoint;
   try {
-    const { dataDir } = resolveServerOptions(config === undefined ? {} : { config }, session.io.env);
+    const { dataDir } = resolveServerOptions(config === undefined ? {} : { config }, env);
     return {
       findings: [
         ok("settings", `${path ? `${path} and the environment are` : "the environment is"} valid for corvo server`),
@@ -39,11 +42,9 @@ async function readSettings(session: Session, { config }: Wanted): Promise<{ fin
     };
   } catch (error) {
     if (!(error instanceof Error) || error.name !== "OptionError") throw error;
-    return {
-      findings: error.message
-        .split("\n")
-        .map((line) => fail("settings", line, "see corvo server --help; each setting has the same name as its flag")),
-    };
+    const hint =
+      "see corvo server --help; this check reads the environment and the configuration file, but not the flags of a running server";
+    return { findings: error.message.split("\n").map((line) => fail("settings", line, hint)) };
   }
 }
 
