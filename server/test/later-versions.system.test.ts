@@ -50,6 +50,17 @@ test("--inspect with a later version leaves the engine level as it is", async ()
   expect((await (await serve(withoutSearch, dir)).rest.job(id)).state).toBe("pending");
 });
 
+test("a server logs that the engine level has risen, but not again at its next start", async () => {
+  const { dir, stop } = await serve(withoutSearch);
+  await stop();
+  for (const count of [1, 0]) {
+    const later = await serve(withoutSearch, dir, { levels });
+    await later.rest.add("mail");
+    await later.stop();
+    expect(later.lines.filter((line) => line.startsWith("info the engine level has risen"))).toHaveLength(count);
+  }
+});
+
 test("a restored directory has the engine level of its data", async () => {
   const bucket = new TestBucket();
   await (await bucket.serve()).stop();

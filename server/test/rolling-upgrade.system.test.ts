@@ -10,7 +10,7 @@ import { runningClock } from "./running-clock.js";
 
 /** Two programs. In the later one, pausing a queue stands for a verb that is new. */
 const former: Levels = { max: 1, neededBy: () => 1, waitMs: 0 };
-const later: Levels = { max: 2, neededBy: ({ verb }) => (verb === Verb.PAUSE_QUEUE ? 2 : 1), waitMs: 0 };
+const later: Levels = { max: 2, neededBy: ({ verb }) => (verb === Verb.PAUSE_QUEUE ? 2 : 1), waitMs: 600_000 };
 /** One in each shard. */
 const namespaces = ["default", "acme"];
 /** Between two jobs of a namespace, because all nodes share this thread. */
@@ -103,7 +103,12 @@ test("three nodes get a later program one after the other, and no call of the SD
     for (const namespace of namespaces) expect(await pausing(namespace)).toBe(501);
   }
   await upgrade(2);
+  const logOf = ({ lines }: TestServer): string => lines.join("\n");
+  const countdown = /^info all nodes support a higher .* engine_level=2 rises_at=\d{4}-/m;
+  await expect.poll(() => servers.map(logOf).join("\n")).toMatch(countdown);
+  Object.assign(later, { waitMs: 0 }); // This skips the ten minutes.
   await allSay("2: 2 2 2");
+  for (const server of servers) await expect.poll(() => logOf(server)).toMatch(/^info the engine level has risen/m);
   await Promise.all(loads.map((one) => one.goesOn()));
   await Promise.all(loads.map((one) => one.end()));
 

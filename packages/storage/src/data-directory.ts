@@ -69,9 +69,9 @@ export interface Storage {
   readonly space: SpaceReserve;
   /**
    * Records that the directory needs this engine level. If that fails, an older build still rejects the data, but only
-   * when it reads the log.
+   * when it reads the log. Resolves to false if the directory already needed this level.
    */
-  noteEngineLevel(level: number): Promise<void>;
+  noteEngineLevel(level: number): Promise<boolean>;
   /** Closes all stores, and seals the log. */
   close(): Promise<void>;
 }

@@ -275,6 +275,11 @@ export class Membership implements Cluster {
       clock: this.options.clock,
       lastSeenMs,
       followsLevel: this.followsLevel,
+      onLevelCountdown: (level, leftMs) =>
+        this.log.info("all nodes support a higher engine level; you can downgrade only until it rises", {
+          engine_level: level,
+          rises_at: new Date(this.options.clock.nowMs() + leftMs).toISOString(),
+        }),
       isDrained: (name) => this.isDrained(name),
     });
     this.clusterNodes.onChanged = () => this.onClusterChanged();

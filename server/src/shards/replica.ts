@@ -95,6 +95,12 @@ export async function startReplica(
     onLevel(level) {
       stores
         .noteEngineLevel(level)
+        .then((hasRisen) => {
+          if (hasRisen)
+            log.info("the engine level has risen; a version with a lower level can no longer use this data", {
+              engine_level: level,
+            });
+        })
         .catch((error) => log.warn("cannot record the engine level in the file identity", { error }));
     },
     onRaftLog: (level, text) => (level >= 2 ? log.warn(text) : log.debug(text)),

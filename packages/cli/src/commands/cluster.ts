@@ -152,7 +152,7 @@ function levelLine(level: number, nodes: readonly ClusterNode[]): string {
   const highest = Math.max(...nodes.map(({ engine_level_max: known = 0 }) => known));
   if (highest <= level) return `engine level ${level}`;
   const known = nodes.map(({ id, engine_level_max: known }) => `${id} knows ${known ?? "?"}`).join(", ");
-  return `engine level ${level}; ${known}. It rises 10 minutes after the last upgrade, if all nodes answer`;
+  return `engine level ${level}; ${known}. It rises 10 minutes after the last upgrade, if all nodes answer, and the leader logs the exact time`;
 }
 
 const add: CommandSpec = {

@@ -13,7 +13,7 @@ import { internalCommand } from "../internal-commands.js";
 import type { Replica } from "../replica.js";
 import { waitUntil } from "../wait-until.js";
 import { CatchUp } from "./catch-up.js";
-import { LevelRise } from "./level-rise.js";
+import { LevelRise, type LevelRiseOptions } from "./level-rise.js";
 import { nextChange } from "./next-change.js";
 
 /** The description of itself that a node sends when it joins the cluster or connects to a peer. */
@@ -44,7 +44,7 @@ export interface NodeState extends NodeInfo, Pick<MemberRecord, "drained"> {
   rejoining: boolean;
 }
 
-export interface ClusterNodesOptions {
+export interface ClusterNodesOptions extends Pick<LevelRiseOptions, "onLevelCountdown"> {
   replica: Replica;
   raft: RaftNode;
   clock: Clock;

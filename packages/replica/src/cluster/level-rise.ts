@@ -18,6 +18,8 @@ export interface LevelRiseOptions {
    * is not set, the shard decides by itself when to raise its level.
    */
   followsLevel?: () => number;
+  /** Called on the leader when all nodes support a higher level, with the time that is left until the level rises. */
+  onLevelCountdown?: (level: number, leftMs: number) => void;
 }
 
 /**
@@ -30,6 +32,8 @@ export class LevelRise {
   private readonly known = new Map<number, number>();
   /** The monotonic time at which a node's supported level last changed, from which the waiting period is measured. */
   private changedMs: number;
+  /** The value of `changedMs` for which the countdown was last reported. */
+  private reportedMs: number | undefined;
   private cancelCheck: (() => void) | undefined;
 
   constructor(private readonly options: LevelRiseOptions) {
@@ -82,10 +86,16 @@ export class LevelRise {
 
   /** Returns the highest level that all nodes support, or 0 if it is too early to say. */
   private knownToAll(): number {
-    const { replica, raft, clock, isReachable } = this.options;
+    const { replica, raft, clock, isReachable, onLevelCountdown } = this.options;
     const { max, waitMs } = replica.level.known;
-    if (clock.monotonicMs() - this.changedMs < waitMs) return 0;
     const levels = otherNodes(raft, replica.engine).map((id) => (isReachable(id) ? (this.known.get(id) ?? 0) : 0));
-    return Math.min(max, ...levels);
+    const level = Math.min(max, ...levels);
+    const leftMs = this.changedMs + waitMs - clock.monotonicMs();
+    if (leftMs <= 0) return level;
+    if (level > replica.level.written && this.reportedMs !== this.changedMs) {
+      this.reportedMs = this.changedMs;
+      onLevelCountdown?.(level, leftMs);
+    }
+    return 0;
   }
 }

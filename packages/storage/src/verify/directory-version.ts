@@ -32,12 +32,16 @@ export async function assertShardVersion(disk: Disk, levelMax: number): Promise<
     }
 }
 
-/** Records that the directory now needs this engine level, so that an older build rejects it before it opens any file. */
-export async function noteEngineLevel(disk: Disk, engineLevel: number): Promise<void> {
+/**
+ * Records that the directory now needs this engine level, so that an older build rejects it before it opens any file.
+ * Resolves to false if the directory already needed it.
+ */
+export async function noteEngineLevel(disk: Disk, engineLevel: number): Promise<boolean> {
   const bytes = await readWholeFile(disk, "identity");
   const file = bytes && readIdentityFile(bytes);
-  if (file !== undefined && file.engineLevel < engineLevel)
-    await writeWholeFile(disk, "identity", encodeIdentity(file.identity, { engineLevel, writtenBy: corvoVersion }));
+  if (file === undefined || file.engineLevel >= engineLevel) return false;
+  await writeWholeFile(disk, "identity", encodeIdentity(file.identity, { engineLevel, writtenBy: corvoVersion }));
+  return true;
 }
 
 async function formatOfFile(disk: Disk, path: string): Promise<number | undefined> {
