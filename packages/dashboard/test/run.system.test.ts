@@ -153,6 +153,17 @@ it("names a failed refund before it lets a user charge again, even while the ste
   await expect.poll(() => stepsOf(job.id)).toEqual([]);
 });
 
+it("says that a retry only continues a rollback that has stopped", async () => {
+  const job = await start("half-undone");
+  await job.record([{ name: "charge", begin: true, undo_key: "charge" }]);
+  await server.rpc.worker.fail({ jobId: job.id, error: "no stock", final: true });
+  await server.rest.post(`jobs/${job.id}/cancel`, { force: true });
+
+  const { page } = await open(`${server.url}/ui/jobs/${job.id}`);
+  await page.getByRole("button", { name: "Retry", exact: true }).click();
+  await page.getByText("does not resume the job").waitFor();
+});
+
 it("asks a job with steps to cancel, and then stops it at once", async () => {
   const job = await start("refundable");
   await job.record(

@@ -42,6 +42,10 @@ export async function confirmRetry({ session, request, jobs }: Invocation): Prom
       ...listOf("Continues its child", having(true, false)),
       ...listOf("Kept", kept),
     ];
+    if (kept.some(({ kind }) => kind === "rollback"))
+      lines.push(
+        "  This retry continues the job's rollback. It runs the undos that are left, and does not resume the job.",
+      );
     if (from_step && kept.length > 0 && repeated.some(({ name, state }) => name === from_step && state === "failed"))
       lines.push("  If a later step has undone a kept step, as a refund does, retry from that kept step instead.");
     if (session.dryRun && session.output === "table") session.lines(lines);

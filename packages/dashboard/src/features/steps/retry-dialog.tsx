@@ -75,6 +75,9 @@ export function RetryDialog({ jobId, state, from = {}, onClose }: RetryDialogPro
           {fromStep && ", and that none of the kept steps was undone"}
         </label>
       )}
+      {isRollingBack && (
+        <p>This retry continues the job’s rollback. It runs the undos that are left, and does not resume the job.</p>
+      )}
       {data && repeated.length === 0 && <p>No recorded step will run again.</p>}
       <StepList
         title="Run again with a new key"

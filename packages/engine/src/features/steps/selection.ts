@@ -360,6 +360,8 @@ export function previewRetry(
   const keptSteps: Previewed[] = [];
   for (const bytes of sortedBy("createdVersion", steps)) {
     const r = record.read(bytes);
+    // A job that starts over loses the records of its rollback, but does not run its undos again.
+    if (startsOver(options) && isPartOfRollback(r)) continue;
     const runs = isRepeated(r) || isContinued(r);
     const newKey = runs && (hasChild(r) ? !continuesChild(r, isRepeated, options) : getsNewKey(r));
     const step = { name: nameOf(r), kind: r.kind, state: r.state, newKey };
