@@ -4,12 +4,13 @@ import { cpSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { systemClock } from "@corvo/protocol";
+import { connect as connectClient, defineJob, Worker } from "@corvo/sdk";
 import * as server from "@corvo/server";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { backupKey, dayMs } from "../../../server/test/backup-bucket.js";
 import { serve, serveInRealTime, type TestServer, temporaryDirectory } from "../../../server/test/harness.js";
 import type { Rest } from "../../../server/test/rest.js";
-import { runCli, type Surroundings } from "./support/run-cli.js";
+import { runCli, type Surroundings, shellWords } from "./support/run-cli.js";
 
 const large = "x".repeat(5000);
 
@@ -210,4 +211,79 @@ test("queues that were cleared or destroyed by a pattern come back", async () =>
     /t\.a .* t\.\* .*3 queues: 3 pending.*Paused patterns: t\.\*/s,
   );
   expect((await corvo("job fetch --pattern * --wait 0")).out).toContain("u.a");
+});
+
+/** Starts an order that reserves stock and calls a child, and returns when that child has charged and is waiting. */
+async function chargedOrder() {
+  const url = `file://${temporaryDirectory()}`;
+  const live = await serveInRealTime({ "backup-url": url, "backup-key": backupKey });
+  const [order, charge] = [defineJob("orders"), defineJob("charges")];
+  const effects: string[] = [];
+  const record = (effect: string) => () => void effects.push(effect);
+  const client = connectClient({ url: live.url });
+  const worker = new Worker(client, { shutdownSignals: false, onEvent() {} });
+  worker.handle(order, async (_, job) => {
+    await job.step("reserve", record("reserve"), { undo: record("release") });
+    await job.call("payment", charge, {}, { undo() {} });
+  });
+  worker.handle(charge, async (_, job) => {
+    await job.step("charge", record("charge"), { undo: record("refund") });
+    if (!effects.includes("refund")) await job.sleep("settle", dayMs);
+  });
+  const running = worker.run();
+  onTestFinished(async () => {
+    worker.stop();
+    await running;
+    client.close();
+  });
+  const parent = (await client.enqueue(order, {})).id;
+  await whenFound(live.rest, { queue: "charges", state: ["scheduled"] }, 1);
+  const child: string = (await live.rest.get(`jobs/${parent}/steps`)).json.steps[1].child_job_id;
+  return {
+    ...{ parent, child, effects, rest: live.rest },
+    undeleteAll: () => undelete(live, `${url} --since 1h --yes`),
+    corvo: (line: string, stdin?: string) => runCli([...shellWords(line), "--server", live.url], { stdin }),
+    until: (id: string, state: string) =>
+      expect.poll(async () => (await live.rest.job(id)).state, { timeout: 30_000 }).toBe(state),
+  };
+}
+
+const refundedAndRepeated = ["reserve", "charge", "refund", "release", "reserve", "charge"];
+
+test("an order whose child was deleted finishes its rollback and starts again, as the child's hold says", async () => {
+  const { parent, child, effects, undeleteAll, corvo, until } = await chargedOrder();
+  await corvo("queue delete charges --confirm");
+  await until(parent, "dead");
+
+  expect((await undeleteAll()).err).toMatch(/retry it and then approve this job.* does not resume.* from the start/);
+  expect((await corvo(`explain ${parent}`)).out).toContain("The rollback has stopped");
+  expect((await corvo(`retry ${parent} --dry-run`)).out).toMatch(/reserve~undo.*does not resume the job/s);
+  await corvo(`retry ${parent}`);
+  await corvo(`approve ${child}`);
+  await until(parent, "dead");
+  expect((await corvo(`retry ${parent} --from-start`)).err).toContain(`corvo approve ${parent}`);
+  await corvo(`approve ${parent}`);
+
+  await until(parent, "completed");
+  expect(effects).toEqual(refundedAndRepeated);
+});
+
+test("a deleted order whose child has rolled back dies, and the advice starts it again", async () => {
+  const { parent, child, effects, rest, undeleteAll, corvo, until } = await chargedOrder();
+  await corvo("queue delete orders --confirm");
+  await until(child, "cancelled");
+
+  expect((await undeleteAll()).err).toMatch(/undone its steps cannot continue.* rolls back and dies/);
+  await whenFound(rest, { state: ["dead"] }, 1);
+  const explained = (await rest.get(`jobs/${parent}/explain`)).json.reasons[0].message;
+  expect(explained).toMatch(/from the start once it has rolled back.*--from-start/);
+  const where = `'queue:orders state:dead error~"from the start once it has rolled back"'`;
+  const ids = (await corvo(`search --where ${where} -o name`)).out;
+  const preview = (await corvo("retry - --from-start --dry-run", ids)).out;
+  expect(preview).toContain("Run again with a new key: reserve (completed)\n  Starts a new child: payment (failed)\n");
+  expect(preview).not.toContain("~");
+  await corvo("retry - --from-start", ids);
+
+  await until(parent, "completed");
+  expect(effects).toEqual(refundedAndRepeated);
 });

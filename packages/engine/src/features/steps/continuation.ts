@@ -26,7 +26,7 @@ import { archivedJob, revivalRefusal, revive } from "../../lifecycle/finished-jo
 import { isHeldForReview } from "../../lifecycle/holds.js";
 import { findTargetJob, type RetryOptions, retryOptions } from "../../lifecycle/job-commands.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
-import { alignChildLater, failed, failedUndo, outcomeOfChild, undosOfChild } from "./calls.js";
+import { alignChildLater, failed, failedUndo, hasCallerWithUndo, outcomeOfChild, undosOfChild } from "./calls.js";
 import { cancelWithJob } from "./cancellation.js";
 import { failLaterIfDeadlocked, needsChild } from "./deadlocks.js";
 import { finishStep, isAwaited } from "./finish.js";
@@ -156,7 +156,7 @@ export function continueCall(s: State, { jobId, parentId, step, afterStep }: Con
   if (isRefusal(child) && child.reason !== "DATA_LOST") return child;
   if (isRefusal(child) || child.state === 0) {
     const problem = isRefusal(child) ? `${jobId} is damaged on disk, so its outcome is unknown` : "no longer exists";
-    const outcome = failed("CHILD_DELETED", `The child job ${problem}. ${adviceOnNewChild(call)}`);
+    const outcome = failed("CHILD_DELETED", `The child job ${problem}. ${adviceOnNewChild(run, call)}`);
     finishStep(run, call, { ...outcome, childUndoUnfinished: readStep(call).blocksRollback });
     return undefined;
   }
@@ -214,7 +214,7 @@ function retryChild(run: Run, call: Step, steps: Uint8Array[]): Refusal | undefi
   const advice = adviceOnUndos(childIdOf(call), unfinishedUndos(steps));
   if (wasCancelled && call.isCancelling) cancelWithJob(run, call, undos);
   else if (advice === "" && refusal.reason === "DEADLOCK") fail("DEADLOCK", cause);
-  else fail("CHILD_DEAD", `The child job cannot continue. ${advice || `${cause} ${adviceOnNewChild(call)}`}`);
+  else fail("CHILD_DEAD", `The child job cannot continue. ${advice || `${cause} ${adviceOnNewChild(run, call)}`}`);
   return undefined;
 }
 
@@ -222,7 +222,10 @@ function isTemporary(refusal: Refusal | undefined): boolean {
   return refusal === staleLookup || refusal?.reason === "MEMORY_FULL";
 }
 
-function adviceOnNewChild(call: Step): string {
+/** The failure rolls back a job with undos, or its ancestors, and a retry from the call would then keep steps that were undone. */
+function adviceOnNewChild({ s, row, journal }: Run, call: Step): string {
+  if (journal.hadUndo || hasCallerWithUndo(s, row))
+    return "To start a new child, retry the workflow from the start once it has rolled back.";
   return `To start a new child, retry the job from the step ${quoted(nameOf(readStep(call)))}.`;
 }
 

@@ -48,11 +48,11 @@ import { isMissing } from "../dependencies/lookups.js";
 import { hasOutput } from "../output/entries.js";
 import { isSupersededRun } from "../schedules/schedule.js";
 import { inSequence, memberOf, returnToPosition } from "../sequences/members.js";
-import { findJournal, usesSteps } from "../steps/tables.js";
+import { usesSteps } from "../steps/tables.js";
 import { returnKeys } from "../unique-keys/index.js";
 import { type Copy, idsToLookUp, readCopy, restrictionsOf } from "./copies.js";
 import { holdFor, releasedJobs, withOutdatedHold } from "./holds.js";
-import { countReturnedChild, rejoinWorkflow, restoreWorkflow } from "./workflows.js";
+import { countReturnedChild, hasStoppedChildren, rejoinWorkflow, restoreWorkflow } from "./workflows.js";
 
 /** Has one row for a namespace, with the index of the latest entry that has brought jobs back to it. */
 export const latestUndelete = defineTable({ kind: 62, owner: "namespace", numbers: ["index"] });
@@ -63,6 +63,9 @@ const copiedFlags = resumesAttempt | suspendedFlag | cancellingFlag | usesSteps 
 const writtenOff = perCommand(writtenOffJobs);
 
 const takenKeyNote = "Another job has taken one of the job's keys, and may repeat its work. Check that job.";
+/** The records of finished children are in the archive, so the command cannot tell which of these cases applies. */
+const stoppedChildrenNote =
+  "Some of the job's children have ended or begun to roll back. A child that has undone its steps cannot continue, so its step fails. A job with undos then rolls back and dies, and you have to retry it from the start. The other children continue, but those that were running or have failed are held first.";
 
 interface Outcome {
   jobId: string;
@@ -240,10 +243,7 @@ function outcomeOf(s: State, row: number): Outcome {
     notes.push("The job's batch has completed without it, and will not run its callback again.");
   if (s.jobs.hasFlag(row, inSequence))
     notes.push("The job is back in its sequence, but comes after any jobs that have started in the meantime.");
-  if (findJournal(s, row)?.dormant && notes.length === 0)
-    notes.push(
-      "Some of the job's children have ended meanwhile. Those that were running or have failed will be held when it continues them.",
-    );
+  if (hasStoppedChildren(s, row)) notes.push(stoppedChildrenNote);
   if (s.jobs.expireMs(row) > 0 && s.jobs.expireMs(row) <= s.logTimeMs)
     notes.push("The job's expiry time has passed, so it dies at once. Retry it if it should still run.");
   return { jobId: s.jobId(row), state: jobStateNames[s.jobs.state(row)], notes };

@@ -196,6 +196,18 @@ export function findMissingChildren(s: State, row: number): RowIn<typeof missing
   return missingChildren.find(s, s.queueOfJob(row).namespace, numericKey(s.jobs.seq(row)));
 }
 
+/** Reports whether a job has come back waiting for children that have finished, or that are rolling back without being asked to. */
+export function hasStoppedChildren(s: State, row: number): boolean {
+  const run = findRun(s, row);
+  if (run === undefined || findHold(s, row, UndeleteCause.MISSING_CHILDREN)) return false;
+  return allSteps(run).some((call) => {
+    if (!call.isOpen || call.kind !== StepKind.CALL) return false;
+    if (call.isDormant) return true;
+    const child = liveJobRow(s, call.childSeq);
+    return !call.isCancelling && child !== -1 && findRun(s, child)?.journal.hasRollback;
+  });
+}
+
 /** Marks the calls below a job whose children have finished, because a deletion cancels descendants at every depth. */
 function markStoppedCalls(s: State, row: number): void {
   const rows = new Set([row]);
