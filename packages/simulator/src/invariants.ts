@@ -416,6 +416,8 @@ export class Invariants {
     const job = this.#lease(jobId, fence ?? 0);
     this.#budgets.reported(job, usage, this.#nowMs);
     if (budgetExceeded) Object.assign(job, { active: false, maybe: true, dueMs: 0 });
+    // A job that a budget cancels may run again to roll back, which continues its attempt.
+    if (budgetExceeded && (job.hasUndos || job.hasCalls)) job.mayRepeatAttempt = true;
     const leaseMs = leaseDuration ? leaseDuration * 1_000 : Math.max(60_000, job.leaseMs);
     job.leaseEndsMs = Math.min(this.#servingMs + leaseMs, job.iterationEndsMs);
   }

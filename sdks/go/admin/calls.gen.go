@@ -3282,7 +3282,8 @@ type Dependencies struct {
 // `Failed`, `Cancelled` and `Deleted`. The counts cover all queues, so they are 0 if your API key is limited to
 // certain queues.
 type Children struct {
-	// Total is the number of children that are still stored.
+	// Total is the number of children, including deleted ones. All counts return to 0 when the server's retention
+	// has passed since the last child finished.
 	Total int64
 
 	// Pending is the number of children that have not finished.

@@ -1343,7 +1343,10 @@ export interface Dependency {
  * queues.
  */
 export interface Children {
-  /** The number of children that are still stored. */
+  /**
+   * The number of children, including deleted ones. All counts return to 0 when the server's retention has
+   * passed since the last child finished.
+   */
   total: number;
   /** The number of children that have not finished. */
   pending: number;

@@ -2164,7 +2164,8 @@ class Children:
     queues.
 
     Attributes:
-        total: The number of children that are still stored.
+        total: The number of children, including deleted ones. All counts return to 0 when the server's
+            retention has passed since the last child finished.
         pending: The number of children that have not finished.
         succeeded: The number of children that were completed.
         failed: The number of children in the `dead` state.

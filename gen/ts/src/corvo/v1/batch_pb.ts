@@ -810,7 +810,8 @@ export const GetChildrenRequestSchema: GenMessage<GetChildrenRequest> = /*@__PUR
  */
 export type GetChildrenResponse = Message<"corvo.v1.GetChildrenResponse"> & {
   /**
-   * The number of children that are still stored.
+   * The number of children, including deleted ones. All counts return to 0 when the server's retention has passed
+   * since the last child finished.
    *
    * @generated from field: int64 total = 1;
    */

@@ -17,8 +17,11 @@ import {
   undoOutcome,
 } from "../batches/outcomes.js";
 
-/** The key is the `parent_id`. */
-const families = defineTable({ kind: 19, owner: "namespace", numbers: [...outcomeColumns, "lastEndedMs"] });
+/**
+ * The key is the `parent_id`. `firstSeq` is the sequence number of the first child that the row counts. Any older child
+ * was counted in an earlier row, which retention has removed.
+ */
+const families = defineTable({ kind: 19, owner: "namespace", numbers: [...outcomeColumns, "lastEndedMs", "firstSeq"] });
 const hasParent = jobFlag(3);
 const request = new EnqueueRequestReader();
 
@@ -46,7 +49,9 @@ export const children = defineFeature({
   hooks: {
     created(s, row, r) {
       if (r.parentIdEnd === r.parentIdStart) return;
-      countJoined(families.findOrAdd(s, s.tenant.namespace, parentIdIn(r)));
+      const family = families.findOrAdd(s, s.tenant.namespace, parentIdIn(r));
+      if (family.total === 0) family.firstSeq = s.jobs.seq(row);
+      countJoined(family);
       s.jobs.setFlag(row, hasParent);
     },
     jobEnded(s, row, state) {
@@ -57,7 +62,8 @@ export const children = defineFeature({
     },
     revived(s, row, r, job) {
       const family = families.find(s, s.tenant.namespace, parentIdIn(r));
-      if (family !== undefined && undoOutcome(family, job.state)) s.jobs.setFlag(row, hasParent);
+      if (family === undefined || job.seq < family.firstSeq) return;
+      if (undoOutcome(family, job.state)) s.jobs.setFlag(row, hasParent);
     },
     purged: (s, endedBeforeMs) =>
       purgeRows(s, families, (family) => family.pending === 0 && family.lastEndedMs < endedBeforeMs),
