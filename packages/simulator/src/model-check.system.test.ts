@@ -145,7 +145,7 @@ test("engine and model agree on deadlocks, and leave none", async () => {
 });
 
 /** A small set of programs with undos that together have all the outcomes below. */
-const undoSeeds = [1, 2, 3, 4, 5, 6, 90729, 90762];
+const undoSeeds = [1, 2, 3, 4, 5, 6, 90729, 90762, 500016];
 const undoOutcomes = ["undo completed", "undo failed", "rollback of a dead job", "rollback of a cancelled job"];
 
 test("engine and model agree on rollbacks", async () => {

@@ -83,10 +83,16 @@ export function callsThatMayRollBack(state: State, job: Job, orChildren = true):
   });
 }
 
-/** Returns the calls whose children can act after they were cancelled. */
+/**
+ * Returns the calls whose children can act after they were cancelled. A job that was deleted with its queue may have lost
+ * children in the same way, so it also counts the calls whose children it can no longer ask.
+ */
 export function callsThatMayAct(state: State, job: Job): Step[] {
   return inOrderOfChange(job.steps).filter((step) => {
-    const child = (isOpen(step) || isWithdrawn(step)) && endsWithChild(step) && state.jobs.get(step.childJobId);
+    if (!(isOpen(step) || isWithdrawn(step)) || !endsWithChild(step)) return false;
+    const swept = state.unreported.get(step.childJobId);
+    const child = swept ?? state.jobs.get(step.childJobId);
+    if (state.unreported.has(job.id) && (swept || (isOpen(step) && (!child || ended(child))))) return true;
     return child && !ended(child) && (child.state === "active" || child.steps.length > 0 || child.hadUndo);
   });
 }

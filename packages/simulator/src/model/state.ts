@@ -301,16 +301,18 @@ export class State {
   readonly batches = new Map<string, Batch>();
   chainsCreated = 0;
   chains: Chain[] = [];
-  /** The outcomes of each parent's children, by `familyOf`. The parent need not exist. */
   /** The totals of the jobs that have descendants. */
   readonly totals = new Map<Job, Totals>();
   /** The latest `endedMs` of the totals that retention has forgotten. */
   totalsForgottenUntilMs = 0;
+  /** The outcomes of each parent's children, by `familyOf`. The parent need not exist. */
   readonly families = new Map<string, { outcomes: JobOutcomes; endedMs: number }>();
   /** The jobs that finished in the current command, and other work for its end. `follow` handles both in order. */
   readonly endings: (Ending | (() => unknown))[] = [];
   /** The unfinished jobs that were deleted with their queue in the current entry. */
   readonly swept: Job[] = [];
+  /** The same jobs by their IDs. Each stays here until it has reported its deletion to its parent. */
+  readonly unreported = new Map<string, Job>();
   readonly policies: CommandOf<"setPolicy">[] = [];
   readonly limits: Limit[] = [];
   /** When a queue with groups was destroyed. The next tick removes their weights. */
@@ -436,7 +438,10 @@ export class State {
 
   /** Deletes a job. With `withQueue`, the effects on other jobs are handled at the end of the entry. */
   remove(job: Job, withQueue = false): void {
-    if (withQueue && !ended(job)) this.swept.push(job);
+    if (withQueue && !ended(job)) {
+      this.swept.push(job);
+      this.unreported.set(job.id, job);
+    }
     this.leaveLine(job);
     this.stopReviewing(job);
     this.jobs.delete(job.id);

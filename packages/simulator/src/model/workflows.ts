@@ -145,7 +145,10 @@ export function follow(state: State): void {
 /** Handles the consequences of the jobs that were deleted with their queue. It runs at the end of the entry. */
 export function followSwept(state: State): void {
   if (state.swept.length === 0) return;
-  for (const job of state.swept.splice(0).sort((a, b) => a.seq - b.seq)) state.ended(job, "deleted");
+  for (const job of state.swept.splice(0).sort((a, b) => a.seq - b.seq)) {
+    state.ended(job, "deleted");
+    state.unreported.delete(job.id);
+  }
   for (const ending of state.endings.splice(0)) (typeof ending === "function" ? ending : ending.next?.add)?.();
   for (const batch of state.batches.values()) completeWhenDone(state, batch);
   follow(state);
