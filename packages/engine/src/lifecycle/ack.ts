@@ -148,7 +148,9 @@ export function acknowledge(
   if (mask !== 0) {
     hooks.recordAck.each(mask, s, row, r, change);
     if (s.jobs.hasFlag(row, cancellingFlag)) {
-      if ((mayReplay && isKeptByChildren(s, row, change)) || isKeptByRollback(s, row, change)) return completed;
+      // The ack's cost is stored first, because the end of the lease adds the job's open reservations to it.
+      if (change.facts !== undefined) updateFacts(s, row, change.facts);
+      if ((mayReplay && isKeptByChildren(s, row)) || isKeptByRollback(s, row)) return completed;
     }
     const handled = hooks.handleAck.first(mask, s, row, r, change);
     if (handled !== undefined) return handled;
@@ -158,20 +160,17 @@ export function acknowledge(
 }
 
 /** Suspends or fails a cancelling job whose children have not undone their steps. Its result is then discarded. */
-function isKeptByChildren(s: State, row: number, { facts }: DocumentEdit): boolean {
+function isKeptByChildren(s: State, row: number): boolean {
   const ofChildren = awaitUndoingChildren(s, row);
   if (ofChildren === undefined) return false;
-  if (facts !== undefined) updateFacts(s, row, facts);
   if (ofChildren !== "suspended")
     failAttempt(s, row, Object.assign(edit.clear(noBytes), { error: ofChildren }), { final: true });
   return true;
 }
 
 /** Starts the rollback of a job whose handler has caught its cancellation and returned. Its result is then discarded. */
-function isKeptByRollback(s: State, row: number, { facts }: DocumentEdit): boolean {
-  if (!endsAsCancelled(s, row, JobState.completed)) return false;
-  if (facts !== undefined) updateFacts(s, row, facts);
-  return rollBackCancelled(s, row) === "started";
+function isKeptByRollback(s: State, row: number): boolean {
+  return endsAsCancelled(s, row, JobState.completed) && rollBackCancelled(s, row) === "started";
 }
 
 /** Collects the result, checkpoint and artifacts of an ack. A missing result becomes `{}` in RPC, but not in REST. */
