@@ -53,3 +53,28 @@ test("after an import has stopped halfway, the parent stays held and never adopt
   run("continue-calls");
   expect(run(`steps ${id}`)).toMatch(/x open \S+ \| y failed \S+ CHILD_DELETED/);
 });
+
+test.each([
+  ["has failed", "release B cancel=true"],
+  ["was given up", "write A cancel:payment\nrelease B cancel=true"],
+])("an imported call that %s remembers that its child has rolled back", (_, cancellation) => {
+  const transcript = new Transcript();
+  const { bench } = transcript;
+  transcript.run(`enqueue queue=old
+fetch queue=old
+write A call:payment:c undo=k
+fetch queue=c
+write B begin:charge undo=k
+${cancellation}
+fetch queue=c
+write B run:charge~undo
+fail B final=1`);
+  const [parent] = bench.engine.liveFrom(0, 1).jobs;
+  const importedWorkflow = encode(ExportedWorkflowSchema, bench.engine.exportWorkflow(parent)!.workflow);
+  const body = encode(EnqueueBatchRequestSchema, { jobs: [{ queue: "q", importedWorkflow }] });
+  const { bytes } = bench.apply({ verb: Verb.ENQUEUE_BATCH, body, flags: commandFlags.imported });
+  const [id] = decode(EnqueueBatchResponseSchema, bytes!).jobIds;
+  transcript.run(`fetch queue=q\nfail ${id} final=1\ncontinue-calls`);
+  expect(transcript.run(`steps ${id}`)).toContain("payment~undo completed (child undone)");
+  bench.engine.checkInvariants();
+});
