@@ -81,7 +81,7 @@ export class Invariants {
     for (const { id, job } of added) {
       assert(!this.#jobs.has(id), `integrity: ${id} was created twice`);
       this.#workflows.bySchedule(id, job);
-      this.#jobs.set(id, { ...unknownJob, tags: job?.tags ?? "", max: Math.max(1, job?.maxRetries ?? 3) });
+      this.#jobs.set(id, { ...unknownJob, tags: job?.tags ?? "" });
     }
   }
 
@@ -272,7 +272,8 @@ export class Invariants {
       return one?.active === true && one.leaseEndsMs >= this.#servingMs;
     };
     this.#workflows.follower(jobId, grant, leased);
-    const job = { ...unknownJob };
+    // A child can get its first lease and the request to cancel in the same entry.
+    const job = { ...unknownJob, mayBeCancelling: this.#cancelled.has(jobId) };
     this.#jobs.set(jobId, job);
     return job;
   }
@@ -280,7 +281,8 @@ export class Invariants {
   #granted(grant: Grant, asked: readonly string[]): void {
     const { jobId, fence, attempt } = grant;
     const job = this.#job(jobId, grant);
-    if (job.queue === "") Object.assign(job, { queue: grant.queue, max: Math.max(1, grant.maxRetries) });
+    job.queue ||= grant.queue;
+    job.max ||= Math.max(1, grant.maxRetries);
     this.#workflows.granted(jobId);
     assert(
       asked.includes(grant.queue) && job.queue === grant.queue,

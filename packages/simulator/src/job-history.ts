@@ -35,6 +35,7 @@ export interface JobHistory {
   reserves?: boolean;
   /** Whether the job was deleted, or may have been in a queue that was cleared or deleted. */
   mayBeDeleted?: boolean;
+  /** How many attempts the job has, or 0 if that is unknown. */
   max: number;
   fence: number;
   active: boolean;
@@ -65,7 +66,7 @@ export const unknownJob: JobHistory = {
   before: 0,
   maybe: false,
   approved: false,
-  max: 3,
+  max: 0,
   fence: 0,
   active: false,
   done: false,
