@@ -16,7 +16,7 @@ import {
   rollbackOf,
 } from "./rollback.js";
 import type { Job, State } from "./state.js";
-import { alignChild, changeStep, findStep, finishStep, isOpen, isUnhandledFailure, type Step } from "./steps.js";
+import { alignChild, changeStep, findStep, finishStep, followsAllHandled, isOpen, type Step } from "./steps.js";
 import { unfinishedUndos } from "./unfinished-undos.js";
 import { ended } from "./workflows.js";
 
@@ -116,7 +116,8 @@ export function originOf(state: State, child: Job): [Job, Step] | undefined {
 export function takesOutcome(parent: Job, call: Step): boolean {
   if (isOpen(call)) return true;
   const hasWonRace = parent.steps.some((step) => step.trigger === "step" && step.triggerName === call.name);
-  return isUnhandledFailure(parent, call) && parent.suspension !== undefined && !parent.cancellation && !hasWonRace;
+  const isUnhandled = call.state === "failed" && followsAllHandled(parent, call);
+  return isUnhandled && parent.suspension !== undefined && !parent.cancellation && !hasWonRace;
 }
 
 /** Reports whether a finished job may be retried without its parent. */

@@ -120,9 +120,9 @@ export function callsThatMayRollBack(state: State, job: Job, orChildren = true):
 export function callsThatMayAct(state: State, job: Job): Step[] {
   return inOrderOfChange(job.steps).filter((step) => {
     if (!(isOpen(step) || isWithdrawn(step)) || !endsWithChild(step)) return false;
-    const swept = state.unreported.get(step.childJobId);
-    const child = swept ?? state.jobs.get(step.childJobId);
-    if (state.unreported.has(job.id) && (swept || (isOpen(step) && (!child || ended(child))))) return true;
+    const child = state.unreported.get(step.childJobId) ?? state.jobs.get(step.childJobId);
+    const isGone = state.tombstones.has(step.childJobId) || (isOpen(step) && (!child || ended(child)));
+    if (state.unreported.has(job.id) && isGone) return true;
     return child && !ended(child) && (child.state === "active" || child.steps.length > 0 || child.hadUndo);
   });
 }

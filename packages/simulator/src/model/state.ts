@@ -313,6 +313,9 @@ export class State {
   readonly swept: Job[] = [];
   /** The same jobs by their IDs. Each stays here until it has reported its deletion to its parent. */
   readonly unreported = new Map<string, Job>();
+  /** The IDs of the deleted jobs. A program has so few jobs that retention forgets all of these together. */
+  readonly tombstones = new Set<string>();
+  lastTombstoneMs = 0;
   readonly policies: CommandOf<"setPolicy">[] = [];
   readonly limits: Limit[] = [];
   /** When a queue with groups was destroyed. The next tick removes their weights. */
@@ -441,6 +444,10 @@ export class State {
     if (withQueue && !ended(job)) {
       this.swept.push(job);
       this.unreported.set(job.id, job);
+    }
+    if (!withQueue || !ended(job)) {
+      this.tombstones.add(job.id);
+      this.lastTombstoneMs = this.nowMs;
     }
     this.leaveLine(job);
     this.stopReviewing(job);

@@ -210,7 +210,11 @@ function refuseStep(state: State, job: Job, write: StepWrite, spending: Spending
     chargeStep(state, job, step, write.run.usage);
   }
   if (step.version === 0) changeStep(state, job, step);
+  // A race that never starts does not watch its steps, so it ends in its own turn and not together with one of them.
+  const { steps } = step;
+  step.steps = [];
   cancelWithJob(state, job, step);
+  step.steps = steps;
 }
 
 function writeRun(state: State, job: Job, write: StepWrite, spending: Spending): void {

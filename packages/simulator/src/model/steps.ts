@@ -261,7 +261,8 @@ export function follows(later: Step, earlier: Step): boolean {
 }
 
 /** Reports whether a step started after the job had handled all the failures that it ever handled. */
-const followsAllHandled = (job: Job, step: Step): boolean => handledSteps(job).every((other) => follows(step, other));
+export const followsAllHandled = (job: Job, step: Step): boolean =>
+  handledSteps(job).every((other) => follows(step, other));
 
 /** Of the steps that a cancellation has ended, only the first to be handled counts. */
 const handledSteps = (job: Job): Step[] =>

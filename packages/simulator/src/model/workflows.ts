@@ -339,6 +339,7 @@ export function forget(state: State, endedBeforeMs: number): void {
     if (over(outcomes, completedMs)) state.batches.delete(id);
   for (const [id, { outcomes, endedMs }] of state.families) if (over(outcomes, endedMs)) state.families.delete(id);
   forgetTotals(state, endedBeforeMs);
+  if (state.lastTombstoneMs < endedBeforeMs) state.tombstones.clear();
   state.chains = state.chains.filter(({ endedMs }) => (endedMs ?? Infinity) >= endedBeforeMs);
 }
 
