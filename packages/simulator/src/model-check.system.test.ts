@@ -225,6 +225,18 @@ test("engine and model agree that a race which starts after a cancellation ends 
   expect(race.finishedVersion).toBeGreaterThan(w2.finishedVersion);
 });
 
+test("engine and model agree that a held parent stops the retry of a child that it has replaced", async () => {
+  await stepsAfter([
+    write(parent, call("c1", "b")),
+    fetchFrom("b"),
+    write(child, { name: "r1", begin: true, undoKey: "r1" }),
+    giveUp(child),
+    { do: "onJob", job: parent, command: { verb: "cancel", force: true } },
+    { do: "onJob", job: parent, command: { verb: "retry", fromStart: true, force: true } },
+    { do: "onJob", job: child, command: { verb: "retry" } },
+  ]);
+});
+
 test("the invariants learn the attempts of a child that was moved before its first lease", async () => {
   const { c1 } = await stepsAfter([
     write(parent, { name: "c1", call: { job: { queue: "b", payload: '"child"', maxRetries: 1 }, detached: false } }),

@@ -124,7 +124,8 @@ export function takesOutcome(parent: Job, call: Step): boolean {
 export function mayRetryAlone(state: State, job: Job, options = {}): boolean {
   if (!job.call || job.call.detached) return true;
   const origin = originOf(state, job);
-  if (origin?.[0].holds.some(({ kind }) => kind !== "question")) return false;
+  const parent = state.jobs.get(job.parentId);
+  if (parent && !ended(parent) && parent.holds.some(({ kind }) => kind !== "question")) return false;
   return (
     continuesUndoing(job, options) || (job.state !== "completed" && origin !== undefined && takesOutcome(...origin))
   );
