@@ -12,6 +12,8 @@ const measured: Amount = scaled<Amount>({ connections: 300 }, { ms: proofSeconds
 const keptSocketsMax = 4;
 /** Upper limit for a call of a healthy client, even on a busy machine. Only a long proof checks it. */
 const patienceMs = 5_000;
+/** The server has closed every abandoned connection by then, because its longest timeout is two minutes. */
+const closingMsMax = 180_000;
 const key = "a-key-of-the-frame-fuzzer";
 
 it(`frames of all kinds end their own connection at most, from CORVO_SEED=${first}`, async () => {
@@ -50,6 +52,7 @@ it(`frames of all kinds end their own connection at most, from CORVO_SEED=${firs
  */
 async function settled(server: ServerProcess): Promise<number> {
   // Timers can hold an ended connection for a moment.
+  const deadline = AbortSignal.timeout(closingMsMax);
   for (let attempts = 100; ; ) {
     const seen = server.lines.length;
     server.child.kill("SIGUSR2");
@@ -58,6 +61,8 @@ async function settled(server: ServerProcess): Promise<number> {
       if (Number(kept) <= keptSocketsMax) return Number(used) / 1e6;
       if (--attempts === 0) throw new Error(`the server keeps ${kept} ended connections in memory`);
     }
+    if (deadline.aborted)
+      throw new Error(`the server keeps ${sockets} connections open; requests and streams: ${await openCalls(server)}`);
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
 }

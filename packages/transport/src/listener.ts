@@ -242,6 +242,7 @@ export class Listener {
     const suspendedMs = Math.max(0, nowMs - this.checkedAtMs - checkIntervalMs(limits));
     this.checkedAtMs = nowMs;
     this.open.visit((call) => call.check(nowMs));
+    this.http1.check(nowMs, suspendedMs);
     this.http2.check(nowMs, suspendedMs);
     this.unread.check(nowMs);
     this.buffered.check(nowMs, suspendedMs);

@@ -1,8 +1,9 @@
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
+import { create, toBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError, createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
-import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { SubscribeRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { afterEach, describe, expect, it } from "vitest";
 import { RpcError, transportLimits } from "../src/index.js";
 import {
@@ -19,7 +20,7 @@ import {
   SETTINGS,
   uint32,
 } from "./frames.js";
-import { enqueueBytes, frameBytes, type Served, serve } from "./harness.js";
+import { enqueueBytes, frameBytes, noTimeouts, type Served, serve } from "./harness.js";
 import { until } from "./healthy.js";
 import { RawHttp1, request1 } from "./http1.js";
 
@@ -133,6 +134,39 @@ describe("what is slow is ended by our limits", () => {
     await expectAfter(requestTimeoutMs, response);
     expect([408, 504]).toContain((await response)?.status);
     await served.passUntil(raw.untilClosed());
+  });
+
+  describe.each([{ hot: true }, { hot: false }])("a request behind an endless response, hot=$hot", ({ hot }) => {
+    const type = "application/connect+proto";
+    const stay = toBinary(SubscribeRequestSchema, create(SubscribeRequestSchema, { queues: ["stay"] }));
+    const endless = request1("/corvo.v1.WorkerService/Subscribe", type, envelope(stay));
+    const frames = Buffer.concat(Array(50_000).fill(envelope(frameBytes(1n, 10))));
+
+    it.each([
+      ["a stream", request1(lifecycle, type, frames)],
+      ["a request without a host", [`POST / HTTP/1.1\r\nContent-Length: ${frames.length}\r\n\r\n`, frames]],
+    ])("whose unread body hides that the client has left: %s", async (_name, pipelined) => {
+      // The other timeouts must not be what closes the connection.
+      served = await serve({ hot, limits: { ...noTimeouts, requestTimeoutMs } });
+      const raw = await RawHttp1.open(served.port);
+      raw.write(...endless, ...pipelined);
+      await until(() => served.started.includes("subscribe"));
+      raw.socket.end();
+      await served.pass(requestTimeoutMs - 1000);
+      expect(served.listener.connections).toBe(1);
+      await served.pass(requestTimeoutMs);
+      expect(served.listener.connections).toBe(0);
+      await until(() => served.listener.calls === 0);
+    });
+
+    it("but not one that the server has read", async () => {
+      served = await serve({ hot });
+      const raw = await RawHttp1.open(served.port);
+      raw.write(...endless, ...endless);
+      await until(() => served.started.length === 2);
+      await served.pass(2 * requestTimeoutMs);
+      expect(served.listener.connections).toBe(1);
+    });
   });
 
   it.each([{ hot: true }, { hot: false }])(

@@ -20,6 +20,7 @@ import {
   closeQueuedResponse,
   destroyWithConnection,
   discardTrailers,
+  isPausedByServer,
   startTimeoutChecks,
 } from "../node-patches/index.js";
 import { Http1Exchange } from "./exchange.js";
@@ -36,6 +37,8 @@ interface Connection {
   rejectedByNode: number;
   /** The path of the last request that was forwarded to another node. */
   forwardedPath?: string;
+  /** When the server stopped reading because a pipelined request waits for the response that is now the first. */
+  stalledSinceMs?: number | undefined;
 }
 
 /**
@@ -123,6 +126,25 @@ export class Http1Server {
     });
   }
 
+  /**
+   * Closes the connections that a pipelined request has stalled for `requestTimeoutMs`. A socket that is not read does not
+   * report that its client has left, so behind an endless response it would stay open for ever. `suspendedMs` is the part
+   * of the time since the last check that does not count against the client.
+   */
+  check(nowMs: number, suspendedMs: number): void {
+    for (const connection of this.connections.values()) {
+      const { guard, responses, rejectedByNode, stalledSinceMs = nowMs } = connection;
+      if (responses.length + rejectedByNode <= 1 || !isPausedByServer(guard.socket)) {
+        connection.stalledSinceMs = undefined;
+        continue;
+      }
+      connection.stalledSinceMs = Math.min(nowMs, stalledSinceMs + suspendedMs);
+      if (nowMs - connection.stalledSinceMs <= this.context.limits.requestTimeoutMs) continue;
+      this.context.observe.abuse?.("pipelining", guard.peer);
+      guard.drop();
+    }
+  }
+
   /** Closes idle connections now, and the others after their pending responses. */
   closeIdle(): void {
     for (const { responses } of this.connections.values())
@@ -158,6 +180,7 @@ export class Http1Server {
     res.on("close", () => {
       const at = responses.indexOf(res);
       if (at >= 0) responses.splice(at, 1);
+      connection.stalledSinceMs = undefined;
     });
     const serve = (): void => {
       try {

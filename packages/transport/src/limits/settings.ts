@@ -83,7 +83,8 @@ export interface TransportLimits {
   headersTimeoutMs: number;
   /**
    * Within this time, a body or one message of a stream must either finish or grow by `requestProgressBytes`. Otherwise
-   * the call fails with `deadline_exceeded` or 408.
+   * the call fails with `deadline_exceeded` or 408. A pipelined request that keeps its connection from being read for this
+   * long closes the connection.
    */
   requestTimeoutMs: number;
   /**
