@@ -12,8 +12,8 @@ const measured: Amount = scaled<Amount>({ connections: 300 }, { ms: proofSeconds
 const keptSocketsMax = 4;
 /** Upper limit for a call of a healthy client, even on a busy machine. Only a long proof checks it. */
 const patienceMs = 5_000;
-/** The server has closed every abandoned connection by then, because its longest timeout is two minutes. */
-const closingMsMax = 180_000;
+/** How long the server may take to close the abandoned connections. Its longest timeout is three minutes. */
+const closingMsMax = 240_000;
 const key = "a-key-of-the-frame-fuzzer";
 
 it(`frames of all kinds end their own connection at most, from CORVO_SEED=${first}`, async () => {
@@ -51,8 +51,8 @@ it(`frames of all kinds end their own connection at most, from CORVO_SEED=${firs
  * memory in MB.
  */
 async function settled(server: ServerProcess): Promise<number> {
-  // Timers can hold an ended connection for a moment.
   const deadline = AbortSignal.timeout(closingMsMax);
+  // Timers can hold an ended connection for a moment.
   for (let attempts = 100; ; ) {
     const seen = server.lines.length;
     server.child.kill("SIGUSR2");

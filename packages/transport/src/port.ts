@@ -81,7 +81,8 @@ export class Port {
   }
 
   static open(options: PortOptions): Promise<Port> {
-    const sockets = { allowHalfOpen: true, noDelay: true };
+    // HTTP/1.1 has no PING. Without TCP keepalives, a silent stream would outlive a client that has vanished.
+    const sockets = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 120_000 };
     const server =
       options.tls === undefined
         ? createServer(sockets)

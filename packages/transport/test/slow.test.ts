@@ -1,10 +1,11 @@
+import { readFileSync } from "node:fs";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
-import { create, toBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError, createClient } from "@connectrpc/connect";
 import { createConnectTransport } from "@connectrpc/connect-node";
-import { SubscribeRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { afterEach, describe, expect, it } from "vitest";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import type { NodeResponse } from "../src/calls/http.js";
 import { RpcError, transportLimits } from "../src/index.js";
 import {
   DATA,
@@ -136,36 +137,70 @@ describe("what is slow is ended by our limits", () => {
     await served.passUntil(raw.untilClosed());
   });
 
-  describe.each([{ hot: true }, { hot: false }])("a request behind an endless response, hot=$hot", ({ hot }) => {
-    const type = "application/connect+proto";
-    const stay = toBinary(SubscribeRequestSchema, create(SubscribeRequestSchema, { queues: ["stay"] }));
-    const endless = request1("/corvo.v1.WorkerService/Subscribe", type, envelope(stay));
-    const frames = Buffer.concat(Array(50_000).fill(envelope(frameBytes(1n, 10))));
+  describe("an HTTP/1.1 connection that the server does not read", () => {
+    const endless = "GET / HTTP/1.1\r\nHost: t\r\n\r\n";
+    const body = Buffer.alloc(1_000_000);
+    const upload = (headers = "Host: t\r\n") => [
+      `POST / HTTP/1.1\r\n${headers}Content-Length: ${body.length}\r\n\r\n`,
+      body,
+    ];
+    let responses: NodeResponse[];
+    let raw: RawHttp1;
 
-    it.each([
-      ["a stream", request1(lifecycle, type, frames)],
-      ["a request without a host", [`POST / HTTP/1.1\r\nContent-Length: ${frames.length}\r\n\r\n`, frames]],
-    ])("whose unread body hides that the client has left: %s", async (_name, pipelined) => {
-      // The other timeouts must not be what closes the connection.
-      served = await serve({ hot, limits: { ...noTimeouts, requestTimeoutMs } });
-      const raw = await RawHttp1.open(served.port);
-      raw.write(...endless, ...pipelined);
-      await until(() => served.started.includes("subscribe"));
-      raw.socket.end();
-      await served.pass(requestTimeoutMs - 1000);
-      expect(served.listener.connections).toBe(1);
-      await served.pass(requestTimeoutMs);
-      expect(served.listener.connections).toBe(0);
-      await until(() => served.listener.calls === 0);
+    beforeEach(async () => {
+      responses = [];
+      // The handler neither reads nor responds, and no other timeout can close the connection.
+      served = await serve({ http: (_, res) => void responses.push(res), limits: { ...noTimeouts, requestTimeoutMs } });
+      raw = await RawHttp1.open(served.port);
     });
 
-    it("but not one that the server has read", async () => {
-      served = await serve({ hot });
-      const raw = await RawHttp1.open(served.port);
-      raw.write(...endless, ...endless);
-      await until(() => served.started.length === 2);
-      await served.pass(2 * requestTimeoutMs);
-      expect(served.listener.connections).toBe(1);
+    async function connectionsAfter(ms: number): Promise<number> {
+      await served.pass(ms);
+      return served.listener.connections;
+    }
+
+    it.each([
+      ["its handler", upload()],
+      ["Node, which rejects it for having no host,", upload("")],
+    ])("is closed if a request is pipelined and %s leaves its body unread", async (_name, pipelined) => {
+      raw.write(endless, ...pipelined);
+      await until(() => responses.length > 0);
+      raw.socket.end();
+      expect(await connectionsAfter(requestTimeoutMs - 1000)).toBe(1);
+      expect(await connectionsAfter(requestTimeoutMs)).toBe(0);
+      expect(served.abuse).toEqual(["pipelining"]);
+    });
+
+    it("stays open while earlier responses finish", async () => {
+      raw.write(endless, endless, ...upload());
+      await until(() => responses.length === 3);
+      await served.pass(0.75 * requestTimeoutMs);
+      responses[0]!.end();
+      await raw.response();
+      expect(await connectionsAfter(0.75 * requestTimeoutMs)).toBe(1);
+    });
+
+    it("stays open if its pipelined requests have been read", async () => {
+      raw.write(endless, endless);
+      await until(() => responses.length === 2);
+      expect(await connectionsAfter(2 * requestTimeoutMs)).toBe(1);
+    });
+
+    it("stays open without pipelining, even after a request with an unknown expectation", async () => {
+      raw.write("GET / HTTP/1.1\r\nHost: t\r\nExpect: nothing\r\n\r\n");
+      expect((await raw.response())?.status).toBe(417);
+      raw.write(...upload());
+      await until(() => responses.length === 1);
+      expect(await connectionsAfter(2 * requestTimeoutMs)).toBe(1);
+    });
+
+    it.runIf(process.platform === "linux")("gets TCP keepalives, which notice a client that has vanished", async () => {
+      raw.write(endless);
+      await until(() => responses.length === 1);
+      const hex = (port: number) => port.toString(16).toUpperCase().padStart(4, "0");
+      // The columns are the two addresses, the state, the queues and the timer, where 02 stands for keepalive.
+      const row = new RegExp(`:${hex(served.port)} \\w+:${hex(raw.socket.localPort!)} \\w+ \\S+ (\\w+):`);
+      await expect.poll(() => row.exec(readFileSync("/proc/net/tcp", "latin1"))?.[1]).toBe("02");
     });
   });
 

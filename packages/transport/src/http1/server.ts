@@ -33,11 +33,11 @@ interface Connection {
    * tables behind, which carries every response into V8's old generation. Scavenges then take 10 ms instead of 0.2 ms.
    */
   readonly responses: ServerResponse[];
-  /** The number of requests that Node has rejected itself, such as those without a host. */
+  /** The number of unfinished requests that were rejected before `request`, such as those without a host. */
   rejectedByNode: number;
   /** The path of the last request that was forwarded to another node. */
   forwardedPath?: string;
-  /** When the server stopped reading because a pipelined request waits for the response that is now the first. */
+  /** When the server stopped reading while a pipelined request was waiting. It is reset whenever a response closes. */
   stalledSinceMs?: number | undefined;
 }
 
@@ -86,6 +86,12 @@ export class Http1Server {
     this.server.on("request", (req, res) => this.request(req, res));
     // Whoever reads the body sends the 100 response.
     this.server.on("checkContinue", (req, res) => this.request(req, res));
+    // Node would send the same response, but the connection stays open, so we need to know when the request is over.
+    this.server.on("checkExpectation", (req, res) => {
+      const connection = this.connections.get(req.socket);
+      res.once("close", () => connection !== undefined && connection.rejectedByNode--);
+      res.writeHead(417).end();
+    });
   }
 
   /** Takes over a connection. */
@@ -127,9 +133,10 @@ export class Http1Server {
   }
 
   /**
-   * Closes the connections that a pipelined request has stalled for `requestTimeoutMs`. A socket that is not read does not
-   * report that its client has left, so behind an endless response it would stay open for ever. `suspendedMs` is the part
-   * of the time since the last check that does not count against the client.
+   * Closes the connections that a pipelined request has stalled for `requestTimeoutMs`. Node stops reading a socket when
+   * nobody consumes a request's body, and then cannot see the client disconnect. Behind an endless response, the connection
+   * would stay open for ever. `suspendedMs` is the part of the time since the last check that does not count against the
+   * client.
    */
   check(nowMs: number, suspendedMs: number): void {
     for (const connection of this.connections.values()) {

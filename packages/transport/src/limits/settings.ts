@@ -83,8 +83,8 @@ export interface TransportLimits {
   headersTimeoutMs: number;
   /**
    * Within this time, a body or one message of a stream must either finish or grow by `requestProgressBytes`. Otherwise
-   * the call fails with `deadline_exceeded` or 408. A pipelined request that keeps its connection from being read for this
-   * long closes the connection.
+   * the call fails with `deadline_exceeded` or 408. The server also closes an HTTP/1.1 connection if a pipelined request
+   * blocks reading for this long.
    */
   requestTimeoutMs: number;
   /**
