@@ -179,6 +179,21 @@ test("an error excuses a job only if it names a step and nothing wrong has happe
   expect(dying("step1!", "planned failure")).toBe("right");
 });
 
+test("a warning about a child does not hide that new code has stopped the job or its rollback", () => {
+  const warning = "Some work may not have been undone, because a step of the child job job_1 did not complete.";
+  const dying = (cause: string) =>
+    verdictOf([step("step1"), step("step2")], "step1", {
+      job: { state: "dead", error: `${warning} The job's error was: ${cause}` },
+    });
+  const [changed, stopped] = [
+    'STEP_CHANGED: step "step1" has changed.',
+    'The rollback has stopped, so step "step1" has not been undone.',
+  ];
+  expect(dying(changed)).toMatch(/^failed by name/);
+  expect(dying(`${stopped} The last error was: corvo: ${changed}`)).toMatch(/^failed by name/);
+  expect(dying(`${stopped} The last error was: Something has changed.`)).toMatch(/^wrong/);
+});
+
 test("a child may stop anywhere if its error names a step, but must be right until then", () => {
   const child = { label: "child", program: [step("step1"), step("step2"), sleep] };
   const dying = (events: string, error: string) =>

@@ -212,7 +212,7 @@ function cleanupSteps(program: Program): string[] {
 /** Returns an error without its names if it names a step, and neither the program nor the runner has caused it. */
 function namedFailure(text: string | undefined, { program, change }: Scenario): string | undefined {
   // The server's warnings in front of this error can mention a child job.
-  const error = text?.replace(/^.*The job's error was: (?=(corvo: )?STEP_CHANGED)/s, "");
+  const error = text?.replace(/^.*The job's error was: (?=(The rollback has stopped.*)?(corvo: )?STEP_CHANGED)/s, "");
   // This error quotes the handler's own. It needs a branch that can catch an error, has a child, or is busy outside of steps.
   if (error?.includes("BRANCH_ABANDONED"))
     return allNodes(program).some(
