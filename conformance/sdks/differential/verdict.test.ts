@@ -162,6 +162,22 @@ test("a step that new code has moved behind a failure may have run only under th
   expect(dying("| b! a", 1)).toMatch(/^wrong/);
 });
 
+test("only a forced cancellation may stop new code in an added step before it has reached the old code's work", () => {
+  const program = [step("a"), step("b"), sleep];
+  const change = { kind: "added step", fromExecution: 2, program: [step("new", { moved: true }), ...program] };
+  const cancelled = (events: string, force: boolean) =>
+    verdictOf(
+      program,
+      events,
+      { job: { state: "cancelled" }, changedAt: events.split(" ").indexOf("|") + 1, cancelledAt: 9 },
+      { change, cancel: { atEvent: 1, force } },
+    );
+  expect(cancelled("a | new!", true)).toBe("right");
+  expect(cancelled("a | new!", false)).toMatch(/^wrong/);
+  expect(cancelled("b | new!", true)).toMatch(/^wrong/);
+  expect(cancelled("a | new! b", true)).toMatch(/^wrong/);
+});
+
 test("the output shows each text once and in order", () => {
   const program: Program = [{ kind: "write", label: "a" }, sleep, { kind: "write", label: "b" }, step("c")];
   const showing = (text: string) =>

@@ -34,7 +34,15 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   // If the new code has only rolled the job back, the old code must explain how the job has failed.
   const hasOnlyUndone =
     job.state !== "completed" && hasRollback(history) && [...runs.values()].flat().every(({ at }) => at < changedAt);
-  return hasOnlyUndone ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
+  const isOldCodesWork = hasOnlyUndone || wasForcedInAddedStep(scenario, history);
+  return isOldCodesWork ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
+}
+
+/** Reports whether a forced cancellation has stopped the new code when it had run nothing but added steps. */
+function wasForcedInAddedStep({ program, cancel }: Scenario, { job, runs, changedAt }: History): boolean {
+  const oldSteps = allNodes(program).flatMap((node) => (node.kind === "step" ? node.label : []));
+  const isOver = job.state === "cancelled" && cancel?.force === true;
+  return isOver && oldSteps.every((label) => (runs.get(label) ?? []).every(({ at }) => at < changedAt!));
 }
 
 /**
