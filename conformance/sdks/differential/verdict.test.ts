@@ -210,6 +210,21 @@ test("a warning about a child does not hide that new code has stopped the job or
   expect(dying(`${stopped} The last error was: Something has changed.`)).toMatch(/^wrong/);
 });
 
+test("new code that has stopped a rollback is a named failure, even if the error quotes a planned one", () => {
+  const change = { kind: "added step", fromExecution: 2, program: [step("step3", { moved: true }), step("step1")] };
+  const dying = (events: string) => {
+    const error = `STEP_CHANGED: step "step1" must be undone; the handler's error was: planned failure`;
+    return verdictOf(
+      [step("step1"), step("step2")],
+      events,
+      { job: { state: "dead", error }, changedAt: 9 },
+      { change },
+    );
+  };
+  expect(dying("step1! |")).toMatch(/^failed by name/);
+  expect(dying("step1 | step1")).toMatch(/^wrong/);
+});
+
 test("a child may stop anywhere if its error names a step, but must be right until then", () => {
   const child = { label: "child", program: [step("step1"), step("step2"), sleep] };
   const dying = (events: string, error: string) =>

@@ -230,11 +230,13 @@ function namedFailure(text: string | undefined, { program, change }: Scenario): 
     )
       ? "BRANCH_ABANDONED"
       : undefined;
-  if (!error || new RegExp(`${planned}|lease|child job|was cancelled`, "i").test(error)) return undefined;
+  // When new code stops a rollback, the error also quotes the failure that has started the rollback.
+  const own = change ? error?.replace(/(STEP_CHANGED.*?)[;.] the handler's error was: .*/is, "$1") : error;
+  if (!own || new RegExp(`${planned}|lease|child job|was cancelled`, "i").test(own)) return undefined;
   const labels = allNodes([...program, ...(change?.program ?? [])]).flatMap((node) =>
     "label" in node ? node.label : [],
   );
-  return new RegExp(`\\b(${[countedName, ...labels].join("|")})\\b`).test(error) ? withoutNames(error) : undefined;
+  return new RegExp(`\\b(${[countedName, ...labels].join("|")})\\b`).test(own) ? withoutNames(own) : undefined;
 }
 
 function withoutNames(error: string): string {
