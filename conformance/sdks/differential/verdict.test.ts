@@ -162,6 +162,22 @@ test("a step that new code has moved behind a failure may have run only under th
   expect(dying("| b! a", 1)).toMatch(/^wrong/);
 });
 
+test("only a forced cancellation may stop new code in an added step before it has reached the old code's work", () => {
+  const program = [step("a"), step("b"), sleep];
+  const change = { kind: "added step", fromExecution: 2, program: [step("new", { moved: true }), ...program] };
+  const cancelled = (events: string, force: boolean) =>
+    verdictOf(
+      program,
+      events,
+      { job: { state: "cancelled" }, changedAt: events.split(" ").indexOf("|") + 1, cancelledAt: 9 },
+      { change, cancel: { atEvent: 1, force } },
+    );
+  expect(cancelled("a | new!", true)).toBe("right");
+  expect(cancelled("a | new!", false)).toMatch(/^wrong/);
+  expect(cancelled("b | new!", true)).toMatch(/^wrong/);
+  expect(cancelled("a | new! b", true)).toMatch(/^wrong/);
+});
+
 test("the output shows each text once and in order", () => {
   const program: Program = [{ kind: "write", label: "a" }, sleep, { kind: "write", label: "b" }, step("c")];
   const showing = (text: string) =>
@@ -177,6 +193,36 @@ test("an error excuses a job only if it names a step and nothing wrong has happe
   expect(dying("step1", "Something has changed.")).toMatch(/^wrong/);
   expect(dying("step2", 'Step "step2" has changed.')).toMatch(/^wrong/);
   expect(dying("step1!", "planned failure")).toBe("right");
+});
+
+test("a warning about a child does not hide that new code has stopped the job or its rollback", () => {
+  const warning = "Some work may not have been undone, because a step of the child job job_1 did not complete.";
+  const dying = (cause: string) =>
+    verdictOf([step("step1"), step("step2")], "step1", {
+      job: { state: "dead", error: `${warning} The job's error was: ${cause}` },
+    });
+  const [changed, stopped] = [
+    'STEP_CHANGED: step "step1" has changed.',
+    'The rollback has stopped, so step "step1" has not been undone.',
+  ];
+  expect(dying(changed)).toMatch(/^failed by name/);
+  expect(dying(`${stopped} The last error was: corvo: ${changed}`)).toMatch(/^failed by name/);
+  expect(dying(`${stopped} The last error was: Something has changed.`)).toMatch(/^wrong/);
+});
+
+test("new code that has stopped a rollback is a named failure, even if the error quotes a planned one", () => {
+  const change = { kind: "added step", fromExecution: 2, program: [step("step3", { moved: true }), step("step1")] };
+  const dying = (events: string) => {
+    const error = `STEP_CHANGED: step "step1" must be undone; the handler's error was: planned failure`;
+    return verdictOf(
+      [step("step1"), step("step2")],
+      events,
+      { job: { state: "dead", error }, changedAt: 9 },
+      { change },
+    );
+  };
+  expect(dying("step1! |")).toMatch(/^failed by name/);
+  expect(dying("step1 | step1")).toMatch(/^wrong/);
 });
 
 test("a child may stop anywhere if its error names a step, but must be right until then", () => {

@@ -34,7 +34,15 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   // If the new code has only rolled the job back, the old code must explain how the job has failed.
   const hasOnlyUndone =
     job.state !== "completed" && hasRollback(history) && [...runs.values()].flat().every(({ at }) => at < changedAt);
-  return hasOnlyUndone ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
+  const isOldCodesWork = hasOnlyUndone || wasForcedInAddedStep(scenario, history);
+  return isOldCodesWork ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
+}
+
+/** Reports whether a forced cancellation has stopped the new code when it had run nothing but added steps. */
+function wasForcedInAddedStep({ program, cancel }: Scenario, { job, runs, changedAt }: History): boolean {
+  const oldSteps = allNodes(program).flatMap((node) => (node.kind === "step" ? node.label : []));
+  const isOver = job.state === "cancelled" && cancel?.force === true;
+  return isOver && oldSteps.every((label) => (runs.get(label) ?? []).every(({ at }) => at < changedAt!));
 }
 
 /**
@@ -212,7 +220,7 @@ function cleanupSteps(program: Program): string[] {
 /** Returns an error without its names if it names a step, and neither the program nor the runner has caused it. */
 function namedFailure(text: string | undefined, { program, change }: Scenario): string | undefined {
   // The server's warnings in front of this error can mention a child job.
-  const error = text?.replace(/^.*The job's error was: (?=(corvo: )?STEP_CHANGED)/s, "");
+  const error = text?.replace(/^.*The job's error was: (?=(The rollback has stopped.*)?(corvo: )?STEP_CHANGED)/s, "");
   // This error quotes the handler's own. It needs a branch that can catch an error, has a child, or is busy outside of steps.
   if (error?.includes("BRANCH_ABANDONED"))
     return allNodes(program).some(
@@ -222,11 +230,13 @@ function namedFailure(text: string | undefined, { program, change }: Scenario): 
     )
       ? "BRANCH_ABANDONED"
       : undefined;
-  if (!error || new RegExp(`${planned}|lease|child job|was cancelled`, "i").test(error)) return undefined;
+  // When new code stops a rollback, the error also quotes the failure that has started the rollback.
+  const own = change ? error?.replace(/(STEP_CHANGED.*?)[;.] the handler's error was: .*/is, "$1") : error;
+  if (!own || new RegExp(`${planned}|lease|child job|was cancelled`, "i").test(own)) return undefined;
   const labels = allNodes([...program, ...(change?.program ?? [])]).flatMap((node) =>
     "label" in node ? node.label : [],
   );
-  return new RegExp(`\\b(${[countedName, ...labels].join("|")})\\b`).test(error) ? withoutNames(error) : undefined;
+  return new RegExp(`\\b(${[countedName, ...labels].join("|")})\\b`).test(own) ? withoutNames(own) : undefined;
 }
 
 function withoutNames(error: string): string {
