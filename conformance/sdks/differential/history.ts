@@ -34,7 +34,7 @@ export interface FinishedJob {
   state: "completed" | "dead" | "cancelled";
   result?: unknown;
   error?: string;
-  /** The job's latest `STEP_CHANGED`, if its last error only says that its worker was killed or an undo has failed. */
+  /** The job's latest `STEP_CHANGED` or `BRANCH_ABANDONED`, if its last error only reports a consequence, such as a failed undo. */
   hiddenError?: string;
 }
 

@@ -157,6 +157,10 @@ class ServerRun {
       readOutput(await this.output(trial.id), history);
       const steps = history.cancelledAt === undefined ? [] : await this.steps(trial.id);
       history.timeouts = steps.filter(({ trigger }) => trigger === "timeout").map(({ name }) => name);
+      // The error of a cancelled job names the step of an abandoned branch, but only the step's record has the reason.
+      const isNamed = ({ name }: ListedStep) => history.job.error?.includes(`step "${name}" did not complete`);
+      if (steps.some((step) => step.error_reason === "BRANCH_ABANDONED" && isNamed(step)))
+        history.job.hiddenError ??= "BRANCH_ABANDONED";
       return conclude(judge(scenario, history, { cancelsBranches: this.sdk !== "typescript", scriptsChildren: false }));
     }
     const [seen, events] = [
@@ -213,6 +217,7 @@ interface ListedStep {
   name: string;
   state: string;
   trigger?: string;
+  error_reason?: string;
 }
 
 interface OutputEntry {

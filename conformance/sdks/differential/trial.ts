@@ -315,10 +315,10 @@ export class Trial {
   }
 }
 
-/** Returns the error about changed code among a job's errors, if the last one is a lost lease or a failed undo. */
+/** Returns the error about changed code or an abandoned branch, if a job's last error is a lost lease or a failed undo. */
 export function findHiddenError(errors: string[]): string | undefined {
   if (!/lease expired|~undo/.test(errors.at(-1) ?? "")) return undefined;
-  return errors.findLast((error) => error.includes("STEP_CHANGED"));
+  return errors.findLast((error) => /STEP_CHANGED|BRANCH_ABANDONED/.test(error));
 }
 
 function finished(job: ListedJob | undefined): FinishedJob | undefined {
