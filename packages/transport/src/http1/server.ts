@@ -33,8 +33,8 @@ interface Connection {
    * tables behind, which carries every response into V8's old generation. Scavenges then take 10 ms instead of 0.2 ms.
    */
   readonly responses: ServerResponse[];
-  /** The number of unfinished requests that were rejected before `request`, such as those without a host. */
-  rejectedByNode: number;
+  /** The number of unfinished requests that never reach the router, such as those without a host. */
+  rejectedEarly: number;
   /** The path of the last request that was forwarded to another node. */
   forwardedPath?: string;
   /** When the server stopped reading while a pipelined request was waiting. It is reset whenever a response closes. */
@@ -86,10 +86,10 @@ export class Http1Server {
     this.server.on("request", (req, res) => this.request(req, res));
     // Whoever reads the body sends the 100 response.
     this.server.on("checkContinue", (req, res) => this.request(req, res));
-    // Node would send the same response, but the connection stays open, so we need to know when the request is over.
+    // We reject an unknown `Expect` header ourselves, so that the request stops counting as pipelined after its 417.
     this.server.on("checkExpectation", (req, res) => {
       const connection = this.connections.get(req.socket);
-      res.once("close", () => connection !== undefined && connection.rejectedByNode--);
+      res.once("close", () => connection !== undefined && connection.rejectedEarly--);
       res.writeHead(417).end();
     });
   }
@@ -98,7 +98,7 @@ export class Http1Server {
   add(guard: SocketGuard): void {
     const { socket } = guard;
     const responses: ServerResponse[] = [];
-    const connection = { guard, responses, rejectedByNode: 0 };
+    const connection = { guard, responses, rejectedEarly: 0 };
     this.connections.set(socket, connection);
     socket.on("close", () => {
       this.connections.delete(socket);
@@ -118,16 +118,16 @@ export class Http1Server {
     admitRequests(guard.socket, (request) => {
       if (guard.socket.destroyed) return false;
       const isOverloaded = responses.length > 0 && !guard.known && this.waitingRequests >= waitingRequestsMax;
-      if (isOverloaded || responses.length + connection.rejectedByNode >= limits.pipelinedRequestsMax) {
+      if (isOverloaded || responses.length + connection.rejectedEarly >= limits.pipelinedRequestsMax) {
         observe.abuse?.("pipelining", guard.peer);
         guard.drop();
         return false;
       }
       // An ordinary request never waits because of earlier requests' lines. Pipelined heads are covered by the limits
       // above.
-      const isFirst = responses.length + connection.rejectedByNode === 0;
+      const isFirst = responses.length + connection.rejectedEarly === 0;
       input.refund(isFirst ? Number.POSITIVE_INFINITY : request.rawHeaders.length / 2 + 2);
-      connection.rejectedByNode++; // `request` takes this back.
+      connection.rejectedEarly++; // `request` takes this back.
       return true;
     });
   }
@@ -140,8 +140,8 @@ export class Http1Server {
    */
   check(nowMs: number, suspendedMs: number): void {
     for (const connection of this.connections.values()) {
-      const { guard, responses, rejectedByNode, stalledSinceMs = nowMs } = connection;
-      if (responses.length + rejectedByNode <= 1 || !isPausedByServer(guard.socket)) {
+      const { guard, responses, rejectedEarly, stalledSinceMs = nowMs } = connection;
+      if (responses.length + rejectedEarly <= 1 || !isPausedByServer(guard.socket)) {
         connection.stalledSinceMs = undefined;
         continue;
       }
@@ -175,7 +175,7 @@ export class Http1Server {
       req.socket.destroy();
       return;
     }
-    connection.rejectedByNode--;
+    connection.rejectedEarly--;
     const { guard, responses } = connection;
     guard.emitter(req);
     guard.emitter(res);
