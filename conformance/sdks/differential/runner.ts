@@ -7,7 +7,16 @@ import type { Patch } from "../plants.js";
 import { startDriver } from "../suite.js";
 import type { History } from "./history.js";
 import { allNodes, childrenOf, type Node, ownNodes, queue, type Scenario, type Wait } from "./programs.js";
-import { type Delivery, findHiddenError, type ListedJob, type Operate, rootPayload, Trial } from "./trial.js";
+import {
+  type Delivery,
+  findAbandonedStep,
+  findHiddenError,
+  type ListedJob,
+  type ListedStep,
+  type Operate,
+  rootPayload,
+  Trial,
+} from "./trial.js";
 import { judge, planned, type Verdict } from "./verdict.js";
 
 export interface Outcome {
@@ -157,10 +166,7 @@ class ServerRun {
       readOutput(await this.output(trial.id), history);
       const steps = history.cancelledAt === undefined ? [] : await this.steps(trial.id);
       history.timeouts = steps.filter(({ trigger }) => trigger === "timeout").map(({ name }) => name);
-      // The error of a cancelled job names the step of an abandoned branch, but only the step's record has the reason.
-      const isNamed = ({ name }: ListedStep) => history.job.error?.includes(`step "${name}" did not complete`);
-      if (steps.some((step) => step.error_reason === "BRANCH_ABANDONED" && isNamed(step)))
-        history.job.hiddenError ??= "BRANCH_ABANDONED";
+      history.job.hiddenError ??= findAbandonedStep(history.job, steps);
       return conclude(judge(scenario, history, { cancelsBranches: this.sdk !== "typescript", scriptsChildren: false }));
     }
     const [seen, events] = [
@@ -211,13 +217,6 @@ class ServerRun {
     await this.bed.advance(2 * leaseSeconds * 1000, false);
     await this.startWorker();
   }
-}
-
-interface ListedStep {
-  name: string;
-  state: string;
-  trigger?: string;
-  error_reason?: string;
 }
 
 interface OutputEntry {

@@ -32,6 +32,14 @@ export interface ListedJob {
   holds?: { kind: string }[];
 }
 
+/** A step as the REST API returns it. */
+export interface ListedStep {
+  name: string;
+  state: string;
+  trigger?: string;
+  error_reason?: string;
+}
+
 export interface Delivery {
   id: string;
   fence: string;
@@ -319,6 +327,18 @@ export class Trial {
 export function findHiddenError(errors: string[]): string | undefined {
   if (!/lease expired|~undo/.test(errors.at(-1) ?? "")) return undefined;
   return errors.findLast((error) => /STEP_CHANGED|BRANCH_ABANDONED/.test(error));
+}
+
+/**
+ * If a job dies while it is being cancelled, its error names the step of an abandoned branch, but only the step's record says
+ * `BRANCH_ABANDONED`. Returns that reason.
+ */
+export function findAbandonedStep({ state, error = "" }: FinishedJob, steps: ListedStep[]): string | undefined {
+  const warning =
+    state === "dead" ? /^Some work may not have been undone, because .*? did not complete/.exec(error) : null;
+  return steps.find(
+    ({ name, error_reason }) => error_reason === "BRANCH_ABANDONED" && warning?.[0].includes(`"${name}"`),
+  )?.error_reason;
 }
 
 function finished(job: ListedJob | undefined): FinishedJob | undefined {

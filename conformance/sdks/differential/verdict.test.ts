@@ -163,19 +163,19 @@ test("a step that new code has moved behind a failure may have run only under th
 });
 
 test("only a forced cancellation may stop new code in an added step before it has reached the old code's work", () => {
-  const program = [step("a"), step("b"), sleep];
-  const change = { kind: "added step", fromExecution: 2, program: [step("new", { moved: true }), ...program] };
-  const cancelled = (events: string, force: boolean) =>
+  const [a, b, c, added] = [step("a"), step("b"), step("c"), step("new", { moved: true })];
+  const cancelled = (events: string, force = true, program: Program = [a, added, b, c, sleep]) =>
     verdictOf(
-      program,
+      [a, b, c, sleep],
       events,
       { job: { state: "cancelled" }, changedAt: events.split(" ").indexOf("|") + 1, cancelledAt: 9 },
-      { change, cancel: { atEvent: 1, force } },
+      { change: { kind: "added step", fromExecution: 2, program }, cancel: { atEvent: 1, force } },
     );
-  expect(cancelled("a | new!", true)).toBe("right");
-  expect(cancelled("a | new!", false)).toMatch(/^wrong/);
-  expect(cancelled("b | new!", true)).toMatch(/^wrong/);
-  expect(cancelled("a | new! b", true)).toMatch(/^wrong/);
+  expect(cancelled("a b | new!")).toBe("right");
+  expect(cancelled("a b | new!", false)).toMatch(/^wrong/);
+  for (const events of ["| new", "a c | new!", "a b | new! c"]) expect(cancelled(events)).toMatch(/^wrong/);
+  const patch: Node = { kind: "patched", label: "patch", added: true, body: [step("new")] };
+  expect(cancelled("a b | new", true, [a, patch, b, c, sleep])).toMatch(/^wrong/);
 });
 
 test("the output shows each text once and in order", () => {
@@ -211,17 +211,21 @@ test("a warning about a child does not hide that new code has stopped the job or
 });
 
 test("new code that has stopped a rollback is a named failure, even if the error quotes a planned one", () => {
-  const change = { kind: "added step", fromExecution: 2, program: [step("step3", { moved: true }), step("step1")] };
+  const change = {
+    kind: "added step",
+    fromExecution: 2,
+    program: [step("step3", { moved: true }), step("step1"), step("step2")],
+  };
   const dying = (events: string) => {
     const error = `STEP_CHANGED: step "step1" must be undone; the handler's error was: planned failure`;
     return verdictOf(
       [step("step1"), step("step2")],
       events,
-      { job: { state: "dead", error }, changedAt: 9 },
+      { job: { state: "dead", error }, changedAt: 2 },
       { change },
     );
   };
-  expect(dying("step1! |")).toMatch(/^failed by name/);
+  expect(dying("step1 | step2!")).toMatch(/^failed by name/);
   expect(dying("step1 | step1")).toMatch(/^wrong/);
 });
 

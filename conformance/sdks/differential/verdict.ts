@@ -34,15 +34,24 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
   // If the new code has only rolled the job back, the old code must explain how the job has failed.
   const hasOnlyUndone =
     job.state !== "completed" && hasRollback(history) && [...runs.values()].flat().every(({ at }) => at < changedAt);
-  const isOldCodesWork = hasOnlyUndone || wasForcedInAddedStep(scenario, history);
-  return isOldCodesWork ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
+  const mayBeOldCode = hasOnlyUndone || wasForcedInAddedStep(scenario, history, platform);
+  return mayBeOldCode ? judgeProgram(scenario.program, scenario, history, platform) : verdict;
 }
 
-/** Reports whether a forced cancellation has stopped the new code when it had run nothing but added steps. */
-function wasForcedInAddedStep({ program, cancel }: Scenario, { job, runs, changedAt }: History): boolean {
-  const oldSteps = allNodes(program).flatMap((node) => (node.kind === "step" ? node.label : []));
-  const isOver = job.state === "cancelled" && cancel?.force === true;
-  return isOver && oldSteps.every((label) => (runs.get(label) ?? []).every(({ at }) => at < changedAt!));
+/**
+ * Reports whether a forced cancellation has stopped the new code in an added step. Only the old code can then explain the
+ * work behind that step, but the new code must still explain everything up to it.
+ */
+function wasForcedInAddedStep(scenario: Scenario, history: History, platform: Platform): boolean {
+  if (history.job.state !== "cancelled" || !scenario.cancel?.force) return false;
+  const { program } = scenario.change!;
+  const steps = allNodes(program).filter((node) => node.kind === "step");
+  const added = steps.findIndex(({ moved }) => moved);
+  if (added < 0 || !history.runs.has(steps[added].label)) return false;
+  const reached = Object.assign(new History(), history, { runs: new Map(history.runs) });
+  for (const { label } of steps.slice(added + 1))
+    if (history.runsOf(label).every(({ at }) => at < history.changedAt!)) reached.runs.delete(label);
+  return judgeProgram(program, scenario, reached, platform).kind !== "wrong";
 }
 
 /**
