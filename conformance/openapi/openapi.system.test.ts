@@ -19,7 +19,7 @@ interface Request {
   body?: unknown;
 }
 
-/** The server would connect to a random address, and wait for a random log index. */
+/** The server would connect to a random address, and its manual clock would never end a wait for a random log index. */
 const closedPort = "127.0.0.1:1";
 const overrides = {
   addr: closedPort,
@@ -27,6 +27,7 @@ const overrides = {
   callback_url: `https://${closedPort}/`,
   oidc_issuer_url: `https://${closedPort}/`,
   min_index: 1,
+  after_index: 1,
   creator: "", // No schema can say that this must be the caller's own ID.
   all_namespaces: false, // Whether it is allowed depends on the path, and on what earlier requests have created.
 };
