@@ -5,6 +5,7 @@ import json
 import os
 import re
 from collections.abc import Mapping
+from pathlib import Path
 from urllib.parse import unquote
 
 import requests
@@ -18,14 +19,12 @@ CRONS = ["*/5 * * * *", "30 2 * * 1-5", "0 0 1 1,7 *", "15 30 2 * * *", "@daily"
 schemathesis.openapi.format("cron", st.sampled_from(CRONS))
 schemathesis.openapi.format("timezone", st.sampled_from(["UTC", "Europe/Madrid", "America/New_York", "Asia/Kolkata"]))
 
-# Methods of v0.3 answer 400 to an unknown id and to a wrong state, where others answer 404 and 409: their clients expect it.
-STATE = re.compile(r"not found|not active|cannot be \w+ from|is not an agent job|no longer has this name")
-# JSON Schema cannot compare two fields, or two parameters.
-BETWEEN_FIELDS = re.compile(
-    r'the first step of a chain is the job itself|is required when you set "callback_options"|Set either `name`'
-    r"|Name each limit only once|Send fewer items, or raise the size|cannot cover all namespaces"
-    r"|repeat the pattern in|cannot start with a namespace"
-)
+# openapi.system.test.ts reads the same list.
+EXPECTED_ERRORS = [
+    re.compile(line)
+    for line in Path(__file__).with_name("expected-errors.txt").read_text().splitlines()
+    if line and not line.startswith("#")
+]
 # Names are limited in bytes of UTF-8, and JSON Schema counts characters.
 BYTES = re.compile(r"(has \d+ bytes, but the limit|longer than (the limit of )?\d+ bytes)")
 # The server reads URLs as browsers do, which no pattern describes. The document has the usual ones.
@@ -61,24 +60,18 @@ def filter_failure(context, failure, case, response):
     if type(failure).__name__ != "RejectedPositiveData" or response.status_code != 400:
         return True
     error = response.json()
-    if error["code"] == "JOIN_ERROR":
-        return False  # whether a node can join depends on the network
-    if "at least one limit is required" in error["error"] or "would turn signing off" in error["error"]:
-        return False  # whether the request updates a budget or a signed webhook depends on earlier requests
+    if any(pattern.search(f"{error['code']} {error['error']}") for pattern in EXPECTED_ERRORS):
+        return False
     if error["error"].startswith("The cursor is not valid"):
         return False  # a search's cursor must come from an earlier response
     if error.get("field") == "copies" and "is damaged" in error["error"]:
         return False  # only corvo undelete can make a copy of a job
     if error.get("field") == "cron" and (case.query or {}).get("cron", CRONS[0]) not in CRONS:
         return False  # Schemathesis cannot check this format, and sometimes sends another text as if it were valid
-    if "already exists outside this set" in error["error"]:
-        return False  # an earlier request has created that schedule
-    if "must be your own ID" in error["error"] or "an update cannot change that" in error["error"]:
-        return False  # a job's creator depends on the caller, and a webhook's namespace on an earlier request
+    if "must be your own ID" in error["error"]:
+        return False  # a job's creator depends on the caller
     if re.match(r'Invalid (value -?[1-9]\d* for "shard"|shard -?[1-9]\d*:)', error["error"]):
         return False  # the document gives no range, because the number of shards depends on a flag
-    if error["code"].endswith("_ERROR") and error["code"] not in ("PARSE_ERROR", "VALIDATION_ERROR") and STATE.search(error["error"]):
-        return False
     if case.path.endswith("/retry-preview") and "cannot be combined" in error["error"]:
         return False  # OpenAPI cannot say that two query parameters exclude each other
     if error.get("reason") == "WRONG_STATE":
@@ -87,7 +80,7 @@ def filter_failure(context, failure, case, response):
     if BYTES.search(error["error"]) and not sent.isascii():
         return False
     # Whether a private address is allowed depends on a flag, which the document cannot express.
-    return not BETWEEN_FIELDS.search(error["error"]) and not error["error"].endswith("--webhook-allow-private")
+    return not error["error"].endswith("--webhook-allow-private")
 
 
 @schemathesis.hook
@@ -106,9 +99,10 @@ def before_call(context, case, kwargs):
         given = values.get(name) if isinstance(values, Mapping) else None
         if isinstance(given, str) and given != "" and given.isascii():
             values[name] = call.rjust(len(given), "-")
-    for values in (case.query, case.body):
-        if isinstance(values, dict) and re.fullmatch(r"[1-9]\d{0,5}", str(values.get("min_index"))):
-            values["min_index"] = 1
+    watch = case.body.get("watch") if isinstance(case.body, dict) else None
+    for values, name in ((case.query, "min_index"), (case.body, "min_index"), (watch, "after_index")):
+        if isinstance(values, dict) and re.fullmatch(r"[1-9]\d{0,5}", str(values.get(name))):
+            values[name] = 1
     if not case.path.startswith("/api/v1/fetch") or not isinstance(case.body, dict):
         return
     if isinstance(case.body.get("timeout", 0), int | float | None):

@@ -19,13 +19,14 @@ interface Request {
   body?: unknown;
 }
 
-/** The server would connect to a random address, and its manual clock would never end a wait for a random log index. */
+/** The server would connect to a random address. */
 const closedPort = "127.0.0.1:1";
 const overrides = {
   addr: closedPort,
   url: `https://${closedPort}/`,
   callback_url: `https://${closedPort}/`,
   oidc_issuer_url: `https://${closedPort}/`,
+  // The server's manual clock would never end a wait for a random log index.
   min_index: 1,
   after_index: 1,
   creator: "", // No schema can say that this must be the caller's own ID.
@@ -168,25 +169,11 @@ function isAccepted({ template }: Described, { status, json }: Answer): boolean 
   if (status !== 400) return status < 500;
   // OpenAPI cannot say that two query parameters exclude each other.
   if (template.endsWith("/retry-preview") && /cannot be combined/.test(json.error)) return true;
-  return errorsOfValidRequests.some((pattern) => pattern.test(`${json.code} ${json.error}`));
+  return expectedErrors.some((pattern) => pattern.test(`${json.code} ${json.error}`));
 }
 
-/** `hooks.py` has the same exceptions for Schemathesis. */
-const errorsOfValidRequests = [
-  // The methods of Corvo 0.3 respond with 400 instead of 404 or 409, as their clients expect.
-  /^(?!PARSE|VALIDATION)\w+_ERROR .*(not found|not active|cannot be \w+ from|is not an agent job|no longer has this name)/,
-  // No schema knows the limits of the running job that a request names.
-  /does not use the limit /,
-  // An update of a budget can omit its limits, but a new budget cannot.
-  /at least one limit is required/,
-  // Whether a node can join depends on the network.
-  /^JOIN_ERROR /,
-  // JSON Schema cannot compare two fields, or two parameters.
-  /(the first step of a chain is the job itself, so use .*|Set either `name` to the name of a schedule.*)$/,
-  // Nor can it compare the names in a list of limits, or the length of a payload with the size of its sequence.
-  /(Name each limit only once\.|Send fewer items, or raise the size\.)$/,
-  // Nor can it say that `confirm` must equal the pattern in the path.
-  /repeat the pattern in/,
-  // The document has one schema for the options of all steps and callbacks, so it cannot say where they make no sense.
-  /(is required when you set "callback_options"\.|the first step of a chain is the job itself\. .*)$/,
-];
+/** `hooks.py` reads the same list for Schemathesis. */
+const expectedErrors = readFileSync(new URL("expected-errors.txt", import.meta.url), "utf8")
+  .split("\n")
+  .filter((line) => line !== "" && !line.startsWith("#"))
+  .map((line) => new RegExp(line));
