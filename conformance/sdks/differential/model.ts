@@ -157,8 +157,9 @@ export class Model {
     if (!step.moved && runs[0]?.at < Math.max(before.time, before.cancelledBranchesTime)) return [];
     const past = last && !step.moved ? { ...before, time: last.at } : before;
     const isCertain = last?.outcome === "returned" && !last.execution.lost;
-    const endings = isCertain ? [ending("unfinished", past)] : this.stopped(setting, past);
     const isOldCode = last !== undefined && last.execution.startedAt < (this.history.changedAt ?? 0);
+    if (isCertain && isOldCode && before.isNewCode) return []; // The job had passed a patch, and applied it all the same.
+    const endings = isCertain ? [ending("unfinished", past)] : this.stopped(setting, past);
     if (last?.outcome === "returned" && !(before.isNewCode && isOldCode))
       endings.push(ending("returned", past, last.value));
     const mayHaveNoAttempts = this.history.failedAttempts >= (step.attempts ?? setting.maxAttempts);

@@ -164,18 +164,19 @@ test("a step that new code has moved behind a failure may have run only under th
 
 test("only a forced cancellation may stop new code in an added step before it has reached the old code's work", () => {
   const [a, b, c, added] = [step("a"), step("b"), step("c"), step("new", { moved: true })];
-  const cancelled = (events: string, force = true, program: Program = [a, added, b, c, sleep]) =>
+  const cancelled = (events: string, force = true, program: Program = [a, added, b, c, sleep], kind = "added step") =>
     verdictOf(
       [a, b, c, sleep],
       events,
       { job: { state: "cancelled" }, changedAt: events.split(" ").indexOf("|") + 1, cancelledAt: 9 },
-      { change: { kind: "added step", fromExecution: 2, program }, cancel: { atEvent: 1, force } },
+      { change: { kind, fromExecution: 2, program }, cancel: { atEvent: 1, force } },
     );
   expect(cancelled("a b | new!")).toBe("right");
   expect(cancelled("a b | new!", false)).toMatch(/^wrong/);
   for (const events of ["| new", "a c | new!", "a b | new! c"]) expect(cancelled(events)).toMatch(/^wrong/);
-  const patch: Node = { kind: "patched", label: "patch", added: true, body: [step("new")] };
-  expect(cancelled("a b | new", true, [a, patch, b, c, sleep])).toMatch(/^wrong/);
+  const patch: Node = { kind: "patched", label: "patch", added: true, body: [added] };
+  for (const events of ["a b | new", "a b c | new"])
+    expect(cancelled(events, true, [a, patch, b, c, sleep], "added patch")).toMatch(/^wrong/);
 });
 
 test("the output shows each text once and in order", () => {

@@ -40,11 +40,12 @@ export function judge(scenario: Scenario, history: History, platform: Platform):
 
 /**
  * Reports whether a forced cancellation has stopped the new code in an added step. Only the old code can then explain the
- * work behind that step, but the new code must still explain everything up to it.
+ * work after that step, but the new code must still explain everything up to it.
  */
 function wasForcedInAddedStep(scenario: Scenario, history: History, platform: Platform): boolean {
   if (history.job.state !== "cancelled" || !scenario.cancel?.force) return false;
-  const { program } = scenario.change!;
+  const { kind, program } = scenario.change!;
+  if (kind.includes("added patch")) return false; // A job that has passed a patch must skip it.
   const steps = allNodes(program).filter((node) => node.kind === "step");
   const added = steps.findIndex(({ moved }) => moved);
   if (added < 0 || !history.runs.has(steps[added].label)) return false;
