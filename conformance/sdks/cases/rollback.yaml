@@ -183,6 +183,22 @@
     - *refunded
     - *nothingElseUndone
 
+- name: the undo of a call gets a new original key when its job has started again
+  steps:
+    - work:
+        worker: =w
+        handlers:
+          - { queue: =child, program: [{ step: pack }] }
+          - queue: =q
+            program:
+              - { call: parcel, queue: =child, payload: 1, undo: [] }
+              - { step: ship, attempts: 1, program: [{ throw: no courier }] }
+    - *enqueue
+    - event: { event: undid, step: parcel, originalKey: "/\\/1\\/parcel$/" }
+    - *dead
+    - retry: { id: $job.id, fromStart: true }
+    - event: { event: undid, step: parcel, originalKey: "/\\/1\\.1\\/parcel$/" }
+
 - name: the undo of a list runs for the child that has completed, and not for the one that has rolled back
   steps:
     - work:

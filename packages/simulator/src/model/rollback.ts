@@ -1,7 +1,7 @@
 // Declared undos in the model, and the rollback that runs them when a job would end as dead or cancelled.
 
 import { chargeStep } from "./budgets.js";
-import { endsWithChild, startCancelling } from "./cancellation.js";
+import { endsWithChild, startCancelling, unhandled } from "./cancellation.js";
 import type { Outcome, StepWrite } from "./command.js";
 import { reopenStep } from "./continuation.js";
 import type { Job, State } from "./state.js";
@@ -102,8 +102,17 @@ export function startRollback(state: State, job: Job, error?: string): boolean {
   const isBetweenUndos = hasCallerWithUndo(state, job) && callsThatMayAct(state, job).length > 0;
   if (rollbackOf(job) || (!job.steps.some(({ undoKey }) => undoKey) && !isBetweenUndos)) return false;
   job.resumes = true;
-  addRollback(state, job, error);
+  addRollback(state, job, hasFailedOnlyForChildren(job) ? undefined : error);
   return true;
+}
+
+function hasFailedOnlyForChildren(job: Job): boolean {
+  const cancellation = unhandled(job);
+  if (!cancellation || cancellation.allowance > 0 || cancellation.renewals > 0) return false;
+  if (job.steps.some((step) => step.kind === "run" && isOpen(step) && !step.undoKey)) return false;
+  const isLostChild = (step: Step): boolean => blocksRollback(step) || step.errorReason === "CHILD_DELETED";
+  const failures = job.steps.filter((step) => step.state === "failed" && step.finishedVersion > cancellation.version);
+  return job.steps.some(isLostChild) && failures.every(isLostChild);
 }
 
 export function callsThatMayRollBack(state: State, job: Job, orChildren = true): Step[] {

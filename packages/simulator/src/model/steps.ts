@@ -425,11 +425,12 @@ function mayBeVoided(job: Job, { name, undoKey, errorReason, finishedVersion }: 
 
 export function removeSteps(job: Job, removed: Step[], startsOver = false): void {
   const renewed = removed.filter((step) => step.state === "completed" || (startsOver && mayBeVoided(job, step)));
+  const isUndone = startsOver && rollbackOf(job) !== undefined;
   job.steps = job.steps.filter((step) => !removed.includes(step));
   job.stepsVersion = Math.max(0, ...job.steps.map(({ version }) => version));
   job.uncertainBefore &&= Math.min(job.uncertainBefore, job.stepsVersion + 1);
-  for (const { name, kind } of renewed)
-    if (kind === "run") {
+  for (const { name, kind, undoKey } of renewed)
+    if (kind === "run" || (isUndone && undoKey)) {
       job.generations[name] = (job.generations[name] ?? 0) + 1;
       job.keptDeadlines.delete(name);
     }

@@ -1,5 +1,5 @@
 // What the next run of a step takes over from a record that a retry or a revision has removed: the generation of a
-// function's key, and the deadline of a wait. An imported job also has a row without a name, which holds the prefix that
+// step's key, and the deadline of a wait. An imported job also has a row without a name, which holds the prefix that
 // its keys had before the export. A job forgets all of this when its iteration ends.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
@@ -55,7 +55,7 @@ export function keepDeadline(run: Run, r: StepRecordReader): void {
   save(run, name, { ...load(run, name), deadlineMs });
 }
 
-/** Raises the generation of a function that is about to run again. */
+/** Raises the generation of a step that is about to run again. */
 export function renewKey(run: Run, name: string): void {
   save(run, name, { generation: load(run, name).generation + 1, deadlineMs: 0 });
 }

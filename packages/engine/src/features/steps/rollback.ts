@@ -15,13 +15,13 @@ import { resumesAttempt } from "../../core/tables/queues.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import { suspendedFlag } from "../../lifecycle/suspension.js";
 import { alignChildLater, hasCallerWithUndo } from "./calls.js";
-import { allSteps, endsWithChild, findCancellation } from "./cancellation.js";
+import { allSteps, endsWithChild, findCancellation, findUnhandled } from "./cancellation.js";
 import { childIdOf, findChild, reopenCall, requestContinuation } from "./continuation.js";
 import { chargeExecution } from "./costs.js";
 import { awaitSteps, finishStep, resumeOrWait } from "./finish.js";
 import { addStep, changeStep, findStep, hasUndo, nameOf, readStep } from "./records.js";
 import { blocksRollback, isRollbackUnfinished } from "./rollback-records.js";
-import { hasChild, isWithdrawn } from "./selection.js";
+import { hasChild, hasDeletedChild, isWithdrawn } from "./selection.js";
 import { cancellationTable, findRun, type Run, type Step, stepsOf } from "./tables.js";
 
 /** Records that a step has an undo, unless the step has never started. */
@@ -64,8 +64,26 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
   // A job without undos rolls back too if an ancestor's undos must wait for its children.
   if (!hasOwnUndos && !(isBetweenUndoAndChild(run) && callsOfChildren(run, mayStillAct).length > 0)) return undefined;
   s.jobs.setFlag(row, resumesAttempt);
-  addRollback(run, { error });
+  addRollback(run, { error: hasFailedOnlyForChildren(run) ? undefined : error });
   return "started";
+}
+
+/**
+ * Reports whether a cancelling job has failed only because its children were deleted or have undos left. After its rollback, such a
+ * job must end as cancelled, or an operator would start it again along with the dead jobs.
+ */
+function hasFailedOnlyForChildren(run: Run): boolean {
+  const cancellation = findUnhandled(run);
+  // A handler that has gone on after an error may have been interrupted in a refund of its own.
+  if (cancellation === undefined || cancellation.allowance > 0 || cancellation.renewals > 0) return false;
+  const isLostChild = (step: Step): boolean => blocksRollback(readStep(step)) || hasDeletedChild(readStep(step));
+  const isOwnFailure = (step: Step): boolean => {
+    const r = readStep(step);
+    if (step.isOpen) return step.kind === StepKind.RUN && !hasUndo(r);
+    return r.state === StepState.FAILED && r.finishedVersion > cancellation.version && !isLostChild(step);
+  };
+  const steps = allSteps(run);
+  return steps.some(isLostChild) && !steps.some(isOwnFailure);
 }
 
 const mayHaveUnfinishedChild = (step: Step): boolean =>

@@ -195,6 +195,10 @@ export function isWithdrawn(r: StepRecordReader): boolean {
   return rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "STEP_CANCELLED");
 }
 
+export function hasDeletedChild(r: StepRecordReader): boolean {
+  return rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "CHILD_DELETED");
+}
+
 export function isJobCancelled(r: StepRecordReader): boolean {
   return rangeIs(r.buf, r.errorReasonStart, r.errorReasonEnd, "JOB_CANCELLED");
 }
@@ -254,6 +258,7 @@ export function isCompletedFunction(r: StepRecordReader): boolean {
 /**
  * Selects the functions that get a new key if they run again. One that did not complete may have had its effect, so it keeps
  * its key. But if the handler has gone on since, it may have voided that key, and an operator who starts over needs a new one.
+ * A call that was rolled back gets a new key too, because its undo must not get the same original key for another child.
  */
 export function selectNewKeys(steps: Uint8Array[], { fromStep, fromStart, keepSteps }: RetryOptions): Selection {
   if ((fromStep === "" && !fromStart) || keepSteps) return isCompletedFunction;
@@ -262,9 +267,8 @@ export function selectNewKeys(steps: Uint8Array[], { fromStep, fromStart, keepSt
   const [handled, created] = [last("handledVersion"), last("createdVersion")];
   const hasRollback = findRollback(steps) !== undefined;
   return (r) => {
-    if (r.kind !== StepKind.RUN) return false;
     if (hasRollback && (hasUndo(r) || isUndo(r))) return true;
-    if (r.state === StepState.OPEN) return false;
+    if (r.kind !== StepKind.RUN || r.state === StepState.OPEN) return false;
     // A handler that has received one error of a parallel group undoes the whole group. It knows what it has cancelled itself.
     const wentOnAt = r.state === StepState.CANCELLED && !wasLeftOpen(r) ? created : handled;
     return r.state === StepState.COMPLETED || r.finishedVersion < wentOnAt;
@@ -296,7 +300,7 @@ export function renewsCancelledKey(steps: Uint8Array[], runsAgain: Selection, op
   const getsNewKey = selectNewKeys(steps, options);
   return steps.some((bytes) => {
     const r = record.read(bytes);
-    return r.state === StepState.CANCELLED && runsAgain(r) && getsNewKey(r);
+    return r.kind === StepKind.RUN && r.state === StepState.CANCELLED && runsAgain(r) && getsNewKey(r);
   });
 }
 
