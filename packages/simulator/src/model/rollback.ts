@@ -110,9 +110,10 @@ function hasFailedOnlyForChildren(job: Job): boolean {
   const cancellation = unhandled(job);
   if (!cancellation || cancellation.allowance > 0 || cancellation.renewals > 0) return false;
   if (job.steps.some((step) => step.kind === "run" && isOpen(step) && !step.undoKey)) return false;
-  const isLostChild = (step: Step): boolean => blocksRollback(step) || step.errorReason === "CHILD_DELETED";
-  const failures = job.steps.filter((step) => step.state === "failed" && step.finishedVersion > cancellation.version);
-  return job.steps.some(isLostChild) && failures.every(isLostChild);
+  if (cancellation.protectedSteps.some((step) => step.state !== "completed")) return false;
+  const unseen = job.steps.filter((step) => step.handledVersion === 0);
+  const lost = unseen.filter((step) => blocksRollback(step) || (step.errorReason === "CHILD_DELETED" && step.undoKey));
+  return lost.length > 0 && unseen.every((step) => step.state !== "failed" || lost.includes(step));
 }
 
 export function callsThatMayRollBack(state: State, job: Job, orChildren = true): Step[] {

@@ -76,14 +76,18 @@ function hasFailedOnlyForChildren(run: Run): boolean {
   const cancellation = findUnhandled(run);
   // A handler that has gone on after an error may have been interrupted in a refund of its own.
   if (cancellation === undefined || cancellation.allowance > 0 || cancellation.renewals > 0) return false;
-  const isLostChild = (step: Step): boolean => blocksRollback(readStep(step)) || hasDeletedChild(readStep(step));
-  const isOwnFailure = (step: Step): boolean => {
-    const r = readStep(step);
-    if (step.isOpen) return step.kind === StepKind.RUN && !hasUndo(r);
-    return r.state === StepState.FAILED && r.finishedVersion > cancellation.version && !isLostChild(step);
-  };
   const steps = allSteps(run);
-  return steps.some(isLostChild) && !steps.some(isOwnFailure);
+  const isLostChild = (step: Step): boolean => {
+    const r = readStep(step);
+    return r.handledVersion === 0 && (blocksRollback(r) || (hasDeletedChild(r) && hasUndo(r)));
+  };
+  const needsAttention = (step: Step): boolean => {
+    const r = readStep(step);
+    if (step.isProtected && r.state !== StepState.COMPLETED) return true; // It may be a refund.
+    if (step.isOpen) return step.kind === StepKind.RUN && !hasUndo(r);
+    return r.state === StepState.FAILED && r.handledVersion === 0 && !isLostChild(step);
+  };
+  return steps.some(isLostChild) && !steps.some(needsAttention);
 }
 
 const mayHaveUnfinishedChild = (step: Step): boolean =>
