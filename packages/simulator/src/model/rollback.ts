@@ -1,7 +1,7 @@
 // Declared undos in the model, and the rollback that runs them when a job would end as dead or cancelled.
 
 import { chargeStep } from "./budgets.js";
-import { endsWithChild, startCancelling, unhandled } from "./cancellation.js";
+import { endsWithChild, isJobCancelled, startCancelling, unhandled } from "./cancellation.js";
 import type { Outcome, StepWrite } from "./command.js";
 import { reopenStep } from "./continuation.js";
 import type { Job, State } from "./state.js";
@@ -111,6 +111,7 @@ function hasFailedOnlyForChildren(job: Job): boolean {
   if (!cancellation || cancellation.allowance > 0 || cancellation.renewals > 0) return false;
   if (job.steps.some((step) => step.kind === "run" && isOpen(step) && !step.undoKey)) return false;
   if (cancellation.protectedSteps.some((step) => step.state !== "completed")) return false;
+  if (job.failedFence !== job.fence || job.steps.some((step) => step.inserted && isJobCancelled(step))) return false;
   const unseen = job.steps.filter((step) => step.handledVersion === 0);
   const lost = unseen.filter((step) => blocksRollback(step) || (step.errorReason === "CHILD_DELETED" && step.undoKey));
   return lost.length > 0 && unseen.every((step) => step.state !== "failed" || lost.includes(step));

@@ -5,6 +5,7 @@
 import { StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
 import { quoted, type Refusal, refuse, rollbackName, undoSuffix } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
+import { readDocument } from "../../core/document.js";
 import type { RollbackStart } from "../../core/hooks.js";
 import { isVisible, liveJobRow, notFound } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
@@ -21,7 +22,7 @@ import { chargeExecution } from "./costs.js";
 import { awaitSteps, finishStep, resumeOrWait } from "./finish.js";
 import { addStep, changeStep, findStep, hasUndo, nameOf, readStep } from "./records.js";
 import { blocksRollback, isRollbackUnfinished } from "./rollback-records.js";
-import { hasChild, hasDeletedChild, isWithdrawn } from "./selection.js";
+import { hasChild, hasDeletedChild, isJobCancelled, isWithdrawn } from "./selection.js";
 import { cancellationTable, findRun, type Run, type Step, stepsOf } from "./tables.js";
 
 /** Records that a step has an undo, unless the step has never started. */
@@ -69,21 +70,24 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
 }
 
 /**
- * Reports whether a cancelling job has failed only because its children were deleted or have undos left. After its rollback, such a
- * job must end as cancelled, or an operator would start it again along with the dead jobs.
+ * Reports whether a cancelling job has children that were deleted or have undos left, and its steps show no other problem.
+ * After its rollback, such a job must end as cancelled, or an operator would start it again along with the dead jobs.
  */
 function hasFailedOnlyForChildren(run: Run): boolean {
   const cancellation = findUnhandled(run);
   // A handler that has gone on after an error may have been interrupted in a refund of its own.
   if (cancellation === undefined || cancellation.allowance > 0 || cancellation.renewals > 0) return false;
+  // A handler that has lost its lease may not have reached its refund.
+  if (readDocument(run.s, run.row).failedFence !== run.s.jobs.fence(run.row)) return false;
   const steps = allSteps(run);
   const isLostChild = (step: Step): boolean => {
     const r = readStep(step);
-    return r.handledVersion === 0 && (blocksRollback(r) || (hasDeletedChild(r) && hasUndo(r)));
+    return !step.isOpen && r.handledVersion === 0 && (blocksRollback(r) || (hasDeletedChild(r) && hasUndo(r)));
   };
   const needsAttention = (step: Step): boolean => {
     const r = readStep(step);
     if (step.isProtected && r.state !== StepState.COMPLETED) return true; // It may be a refund.
+    if (r.inserted && isJobCancelled(r)) return true; // A new step may have kept the handler from its refund.
     if (step.isOpen) return step.kind === StepKind.RUN && !hasUndo(r);
     return r.state === StepState.FAILED && r.handledVersion === 0 && !isLostChild(step);
   };
