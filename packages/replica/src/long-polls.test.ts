@@ -113,6 +113,21 @@ test("a waiting retry gets the job that its first copy is about to lease, althou
   expect(got).toEqual({ first: 1, retry: 1 });
 });
 
+test.each([
+  ["returns the job that the other copy leases", 1],
+  ["returns nothing if the other copy finds no job either", 0],
+])("a fetch that finds no job while another copy is behind it in the log %s", (_name, jobCount) => {
+  const { got, fetch, enqueue, commit } = leader();
+  enqueue();
+  commit();
+  fetch("rival");
+  fetch("ahead", { requestId: "same", waitMs: 0 });
+  if (jobCount > 0) enqueue();
+  fetch("behind", { requestId: "same", waitMs: 0 });
+  commit();
+  expect(got).toEqual({ rival: 1, ahead: jobCount, behind: jobCount });
+});
+
 test("a fetch that gets nothing does not go on waiting at a former leader", () => {
   const { clock, replica, got, fetch, enqueue, commit } = leader();
   for (const name of "ab") {

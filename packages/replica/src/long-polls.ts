@@ -2,7 +2,7 @@
 
 import type { Engine } from "@corvo/engine";
 import { isRefusal, type Refusal } from "@corvo/protocol";
-import { alsoCalling, type Command, type Reply } from "./commands.js";
+import type { Command, Reply } from "./commands.js";
 import type { FetchPermits } from "./fetch-permits.js";
 import { type ChosenFetch, chooseQueues, freeSlotsOf, requestKeyOf, withCount } from "./fetch-request.js";
 import type { FetchQueues, FetchWaiters, WaitingFetch, Wake } from "./fetch-waiters.js";
@@ -26,6 +26,13 @@ export interface FetchReply extends Reply {
   beforeWake?: () => void;
 }
 
+/** The copies of one fetch that have been submitted and have no response yet. */
+interface SubmittedCopies {
+  count: number;
+  /** Each function is called once, when the next of these copies gets its response or is rejected. */
+  listeners: ((hasLeased: boolean) => void)[];
+}
+
 /** Runs fetches as long polls. A fetch is proposed only if it is likely to find a job, and waits otherwise. */
 export class LongPolls {
   private readonly waker: FetchWaker;
@@ -34,8 +41,8 @@ export class LongPolls {
    * key. Each function wakes one copy, so that it can get the response that another copy has received.
    */
   private readonly copies = new Map<string, Set<() => void>>();
-  /** How many copies of each fetch with a request ID have been submitted and have no response yet. */
-  private readonly submitted = new Map<string, number>();
+  /** The submitted copies of each fetch that has a request ID, by `requestKeyOf`. */
+  private readonly submitted = new Map<string, SubmittedCopies>();
   private ended = false;
 
   constructor(
@@ -106,7 +113,7 @@ export class LongPolls {
     };
     const sleep = (last: boolean, place?: number): void => {
       const leftMs = untilMs - this.clock.monotonicMs();
-      if (last || leftMs <= 0 || this.ended) return reply.none();
+      if (last || leftMs <= 0 || this.ended) return endWithoutJobs();
       // The leader can have changed while the fetch was in the log.
       const refusal = this.host.notServing();
       if (refusal !== undefined) return reply.reject(refusal);
@@ -114,6 +121,17 @@ export class LongPolls {
       const wait = (wake: Wake) => this.waiters.sleep(wanted, leftMs, wake, reply.beforeWake, freeSlotsOf(own), place);
       const copyGranted = (): void => attempt(false, undefined, undefined, true);
       onSleep(key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyGranted));
+    };
+    // Another copy of this fetch may be in the log behind this one. If that copy leases jobs, this one must return them
+    // too, because the worker listens to only one of them.
+    const endWithoutJobs = (): void => {
+      const others = key === undefined ? undefined : this.submitted.get(key);
+      if (others === undefined) return reply.none();
+      others.listeners.push((hasLeased) => {
+        // If this node has lost its leadership, the other copy can still be committed, so the worker must ask again.
+        if (hasLeased || this.host.notServing() !== undefined) attempt(true, undefined, undefined, true);
+        else endWithoutJobs();
+      });
     };
     attempt(waitMs <= 0, undefined, undefined, true);
   }
@@ -175,12 +193,19 @@ export class LongPolls {
 
   /** Counts a fetch as submitted until the returned reply is called. */
   private counted(key: string, reply: Reply): Reply {
-    this.submitted.set(key, (this.submitted.get(key) ?? 0) + 1);
-    return alsoCalling(reply, () => {
-      const left = this.submitted.get(key)! - 1;
-      if (left === 0) this.submitted.delete(key);
-      else this.submitted.set(key, left);
-    });
+    const copies = this.submitted.get(key) ?? { count: 0, listeners: [] };
+    this.submitted.set(key, copies);
+    copies.count++;
+    const finish = (hasLeased: boolean, sendReply: () => void): void => {
+      if (--copies.count === 0) this.submitted.delete(key);
+      const listeners = copies.listeners.splice(0);
+      sendReply();
+      for (const listener of listeners) listener(hasLeased);
+    };
+    return {
+      respond: (bytes, granted) => finish(granted > 0, () => reply.respond(bytes, granted)),
+      reject: (refusal) => finish(false, () => reply.reject(refusal)),
+    };
   }
 
   /**

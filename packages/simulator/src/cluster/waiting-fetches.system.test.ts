@@ -73,5 +73,5 @@ async function run(seed: number, core: WebAssembly.Module): Promise<void> {
 
 test("most jobs are leased in the entry that stores them, and each reaches exactly one worker", async () => {
   const core = await WebAssembly.compile(readFileSync(coreUrl));
-  await forEachSeed([1, 2], 1, (seed) => run(seed, core));
+  await forEachSeed([1, 2, 744421], 1, (seed) => run(seed, core));
 });
