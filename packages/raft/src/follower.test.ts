@@ -96,6 +96,18 @@ test("so it does when its election timeout ends", async () => {
   expect([responses[0].type, indexOf(responses[0]), machine.fatal]).toEqual([MessageType.PreVote, 3, undefined]);
 });
 
+test.each([
+  ["it does not campaign against a candidate that it has just voted for", MessageType.Vote, false],
+  ["it campaigns in its turn if another node has only asked for pre-votes", MessageType.PreVote, true],
+])("%s", async (_, type, campaigns) => {
+  const { clock, node, answers: sent, deliver } = await withUncommittedEntry();
+  node.leaderLost(1);
+  deliver({ type, from: 3, term: 3, after: 3, entries: [] });
+  await clock.advance(node.coreTimeoutMs / 5);
+  expect(rejects(sent[0])).toBe(false);
+  expect(sent.some((frame) => frame.type === MessageType.PreVote)).toBe(campaigns);
+});
+
 test("it applies a new entry that is already committed", async () => {
   const { clock, node, deliver } = await withUncommittedEntry();
   deliver({ after: 3, commit: 4 });
