@@ -19,7 +19,7 @@ interface Request {
   body?: unknown;
 }
 
-/** The server would connect to a random address. */
+/** The server connects to the addresses in some requests, so they get a closed local port instead of a random host. */
 const closedPort = "127.0.0.1:1";
 const overrides = {
   addr: closedPort,

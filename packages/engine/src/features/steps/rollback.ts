@@ -72,12 +72,15 @@ export function startRollback(s: State, row: number, error: Uint8Array | undefin
 /**
  * Reports whether a cancelling job has children that were deleted or have undos left, and its steps show no other problem.
  * After its rollback, such a job must end as cancelled, or an operator would start it again along with the dead jobs.
+ *
+ * A handler can also clean up with ordinary steps, such as a refund in a `catch` block. The rollback does not run those
+ * steps, so the job must end as dead if its cleanup may be unfinished.
  */
 function hasFailedOnlyForChildren(run: Run): boolean {
   const cancellation = findUnhandled(run);
-  // A handler that has gone on after an error may have been interrupted in a refund of its own.
+  // A handler that has gone on after an error may have been interrupted in its cleanup.
   if (cancellation === undefined || cancellation.allowance > 0 || cancellation.renewals > 0) return false;
-  // A handler that has lost its lease may not have reached its refund.
+  // A handler that has lost its lease may not have reached its cleanup.
   if (readDocument(run.s, run.row).failedFence !== run.s.jobs.fence(run.row)) return false;
   const steps = allSteps(run);
   const isLostChild = (step: Step): boolean => {
@@ -86,8 +89,8 @@ function hasFailedOnlyForChildren(run: Run): boolean {
   };
   const needsAttention = (step: Step): boolean => {
     const r = readStep(step);
-    if (step.isProtected && r.state !== StepState.COMPLETED) return true; // It may be a refund.
-    if (r.inserted && isJobCancelled(r)) return true; // A new step may have kept the handler from its refund.
+    if (step.isProtected && r.state !== StepState.COMPLETED) return true; // It may be part of the cleanup.
+    if (r.inserted && isJobCancelled(r)) return true; // A new step may have kept the handler from its cleanup.
     if (step.isOpen) return step.kind === StepKind.RUN && !hasUndo(r);
     return r.state === StepState.FAILED && r.handledVersion === 0 && !isLostChild(step);
   };
