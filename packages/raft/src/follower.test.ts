@@ -108,6 +108,14 @@ test.each([
   expect(sent.some((frame) => frame.type === MessageType.PreVote)).toBe(campaigns);
 });
 
+test("it campaigns before its election timeout if the candidate that it has voted for does not win", async () => {
+  const { clock, node, answers: sent, deliver } = await withUncommittedEntry();
+  node.leaderLost(1);
+  deliver({ type: MessageType.Vote, from: 3, term: 3, after: 3, entries: [] });
+  await clock.advance(node.coreTimeoutMs * 0.7);
+  expect(sent.map(({ type }) => type)).toEqual([MessageType.VoteResponse, MessageType.PreVote, MessageType.PreVote]);
+});
+
 test("it applies a new entry that is already committed", async () => {
   const { clock, node, deliver } = await withUncommittedEntry();
   deliver({ after: 3, commit: 4 });
