@@ -29,7 +29,7 @@ export interface FetchReply extends Reply {
 /** The copies of one fetch that have been submitted and have no response yet. */
 interface SubmittedCopies {
   count: number;
-  /** Each function is called once, when the next of these copies gets its response or is rejected. */
+  /** Each function is called once, as soon as one of these copies has leased jobs or all of them have finished. */
   listeners: ((hasLeased: boolean) => void)[];
 }
 
@@ -122,13 +122,14 @@ export class LongPolls {
       const copyGranted = (): void => attempt(false, undefined, undefined, true);
       onSleep(key === undefined ? wait(attempt) : this.waitAsCopy(key, wait, attempt, copyGranted));
     };
-    // Another copy of this fetch may be in the log behind this one. If that copy leases jobs, this one must return them
-    // too, because the worker listens to only one of them.
+    // Another copy of this fetch may still be in the log. If it leases jobs, this copy must return them too, because the
+    // worker listens to only one copy.
     const endWithoutJobs = (): void => {
       const others = key === undefined ? undefined : this.submitted.get(key);
       if (others === undefined) return reply.none();
       others.listeners.push((hasLeased) => {
-        // If this node has lost its leadership, the other copy can still be committed, so the worker must ask again.
+        // If the other copy has leased jobs, another attempt returns the same jobs. If this node has stopped serving, the
+        // attempt is rejected, which makes the worker retry in case a new leader commits the other copy.
         if (hasLeased || this.host.notServing() !== undefined) attempt(true, undefined, undefined, true);
         else endWithoutJobs();
       });
@@ -191,14 +192,14 @@ export class LongPolls {
     reply.reject(permitted);
   }
 
-  /** Counts a fetch as submitted until the returned reply is called. */
+  /** Counts a fetch as submitted until the returned reply is called, and then informs the copies that wait for it. */
   private counted(key: string, reply: Reply): Reply {
     const copies = this.submitted.get(key) ?? { count: 0, listeners: [] };
     this.submitted.set(key, copies);
     copies.count++;
     const finish = (hasLeased: boolean, sendReply: () => void): void => {
       if (--copies.count === 0) this.submitted.delete(key);
-      const listeners = copies.listeners.splice(0);
+      const listeners = hasLeased || copies.count === 0 ? copies.listeners.splice(0) : [];
       sendReply();
       for (const listener of listeners) listener(hasLeased);
     };
