@@ -19,7 +19,7 @@ interface Request {
   body?: unknown;
 }
 
-/** The server connects to the addresses in some requests, so they get a closed local port instead of a random host. */
+/** Some requests contain an address that the server connects to. The test uses a closed port instead of a random host. */
 const closedPort = "127.0.0.1:1";
 const overrides = {
   addr: closedPort,
