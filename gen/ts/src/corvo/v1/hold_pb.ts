@@ -193,9 +193,10 @@ export enum HoldKind {
   IMPORTED = 13,
 
   /**
-   * The job was retried or revised, and would repeat work under an earlier approval, or replace a child job although one of
-   * its descendants was held, rejected or moved, or has not undone its steps. A retry also gets this hold if it repeats
-   * a step and keeps the unfinished child of a later call, or continues a child whose work it may have undone.
+   * The job was retried or revised in a way that needs a reviewer. It would repeat work under an earlier approval, or replace
+   * a child job although one of its descendants was held, rejected or moved, or has not undone its steps. A retry also gets
+   * this hold if it repeats a step and keeps the unfinished child of a later call, or continues a child whose work it may
+   * have undone. So does a job that starts again after a rollback, if it still has a signal or a checkpoint from before.
    *
    * @generated from enum value: HOLD_KIND_REPETITION = 14;
    */
