@@ -1040,7 +1040,7 @@ type AuditFilter struct {
 }
 
 // AuditLog returns the audit log, which records who changed what, newest first. Corvo keeps the most recent
-// 10,000 entries.
+// 10,000 entries of the namespace `default`, and up to 1,000 entries of each other namespace.
 func (g *Access) AuditLog(ctx context.Context, o AuditFilter) (AuditPage, error) {
 	check, request := new(convert.Check), new(corvov1.ListAuditLogsRequest)
 	request.Limit = check.Limit("limit", o.Limit, 1000)

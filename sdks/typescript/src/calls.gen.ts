@@ -324,7 +324,7 @@ export class AccessBase {
 
   /**
    * Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000
-   * entries.
+   * entries of the namespace `default`, and up to 1,000 entries of each other namespace.
    */
   async auditLog(options: AuditFilter = {}): Promise<AuditPage> {
     checkOptions("access.auditLog", options, { ...callOptionNames, limit: true, offset: true, principal: true, method: true, pathPrefix: true, namespace: true, since: true, until: true, subject: true });

@@ -558,7 +558,7 @@ class AccessBase(Calls):
 
     async def audit_log(self, *, limit: int | None = None, offset: int | None = None, principal: str | None = None, method: str | None = None, path_prefix: str | None = None, namespace: str | None = None, since: datetime | None = None, until: datetime | None = None, subject: str | None = None) -> AuditPage:
         """Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000
-        entries.
+        entries of the namespace `default`, and up to 1,000 entries of each other namespace.
 
         Args:
             limit: The maximum number of entries to return, from 1 to 1,000. The default is 100.
@@ -2649,7 +2649,7 @@ class SyncAccessBase(SyncCalls):
 
     def audit_log(self, *, limit: int | None = None, offset: int | None = None, principal: str | None = None, method: str | None = None, path_prefix: str | None = None, namespace: str | None = None, since: datetime | None = None, until: datetime | None = None, subject: str | None = None) -> AuditPage:
         """Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000
-        entries.
+        entries of the namespace `default`, and up to 1,000 entries of each other namespace.
 
         Args:
             limit: The maximum number of entries to return, from 1 to 1,000. The default is 100.

@@ -1889,7 +1889,8 @@ export const AuthService: GenService<{
     output: typeof FinishProviderSignInResponseSchema;
   },
   /**
-   * Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries.
+   * Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
+   * namespace `default`, and up to 1,000 entries of each other namespace.
    *
    * @generated from rpc corvo.v1.AuthService.ListAuditLogs
    */
