@@ -128,6 +128,17 @@ test.each([
   expect(got).toEqual({ rival: 1, ahead: jobCount, behind: jobCount });
 });
 
+test("a fetch that waits for another copy tells its worker to retry if the node has lost its leadership", () => {
+  const { clock, replica, got, fetch, enqueue, commit } = leader();
+  enqueue();
+  commit();
+  fetch("rival");
+  for (const name of ["ahead", "behind"]) fetch(name, { requestId: "same", waitMs: 0 });
+  clock.soon(() => replica.roleChanged(false));
+  commit();
+  expect(got).toMatchObject({ rival: 1, ahead: "NOT_LEADER" });
+});
+
 test("a fetch that gets nothing does not go on waiting at a former leader", () => {
   const { clock, replica, got, fetch, enqueue, commit } = leader();
   for (const name of "ab") {

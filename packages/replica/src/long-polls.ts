@@ -26,7 +26,10 @@ export interface FetchReply extends Reply {
   beforeWake?: () => void;
 }
 
-/** The copies of one fetch that have been submitted and have no response yet. */
+/**
+ * A fetch and its retries have the same request ID, and are called copies. This tracks the copies of one fetch that
+ * have been submitted to the log and have no response yet.
+ */
 interface SubmittedCopies {
   count: number;
   /** Each function is called once, as soon as one of these copies has leased jobs or all of them have finished. */
