@@ -129,16 +129,16 @@ func (c *Client) DeleteSignals(ctx context.Context, jobID string, name string, o
 }
 
 // Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-// back, and a scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The
-// request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and
-// with `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while
-// it was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child that
-// is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use
-// its outcome. If the job has steps, `PreviewRetry` tells you which of them will run again.
+// back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
+// request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
+// fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that finished
+// while it was waiting for approval, is held again. Steps that called child jobs resume the same children.
+// Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its
+// parent can still use its outcome. If the job has steps, `PreviewRetry` tells you which of them will run again.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 //
-// Result: Why the job is held after the retry. It then runs only when that hold has ended, for example through
+// Result: Why the job is held after the retry. The job runs only when that hold has ended, for example through
 // `Approve`. The field is empty if the job is not held.
 func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) (string, error) {
 	check, request := new(convert.Check), new(corvov1.RetryJobRequest)
@@ -147,16 +147,18 @@ func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption)
 	return response.GetHoldReason(), err
 }
 
-// Cancel cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
-// failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the
-// latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them,
-// unless you set `force`. Without `force`, the step functions that it is running are not interrupted. You can
-// ask that of a job with any hold, but its handler runs only when the hold has ended.
+// Cancel cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
+// question, a budget or its failure in a sequence. If the job is running, its worker finds out with the next
+// heartbeat at the latest. A job that has recorded steps stays unfinished until its handler has had the chance
+// to undo them, unless you set `force`. Without `force`, running step functions are not interrupted. A job with
+// recorded steps accepts a cancellation without `force` under any hold, but its handler runs only when the hold
+// has ended.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 //
-// Result: `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is
-// cancelled immediately all the same. A job with steps finishes once its handler has undone them.
+// Result: `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without
+// steps is cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler
+// has undone them.
 func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption) (CancelStatus, error) {
 	check, request := new(convert.Check), new(corvov1.CancelJobRequest)
 	request.JobId = jobID
@@ -165,8 +167,8 @@ func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption
 }
 
 // Hold holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-// already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
-// policy's.
+// already has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator
+// or an approval policy.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) error {
@@ -351,7 +353,8 @@ func (g *Schedules) Pause(ctx context.Context, name string, options ...CallOptio
 	return err
 }
 
-// Resume resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+// Resume resumes a paused schedule from its next run. The schedule does not catch up on runs that were due
+// during the pause.
 //
 // name: The name of the schedule.
 func (g *Schedules) Resume(ctx context.Context, name string, options ...CallOption) error {
@@ -445,8 +448,8 @@ type AgentPosition struct {
 // use limits, a group and a sequence together. While it waits for a limit or for its sequence, the job is
 // `pending` and uses no attempt.
 type Flow struct {
-	// Limits lists the limits that the job must fit into before it starts. A job can use up to 4 limits, and each
-	// limit only once. Create the limits with `Limits.Put` first.
+	// Limits lists the limits that must have free capacity before the job starts. A job can use up to 4 limits, and
+	// each limit only once. Create the limits with `Limits.Put` first.
 	Limits []LimitUse
 
 	// Group is the group that the job belongs to, such as a customer's ID. The groups of a queue share its workers
@@ -463,8 +466,8 @@ type LimitUse struct {
 	// Name is the name of the limit.
 	Name string
 
-	// Key is the key that the job counts against, such as a customer's ID. Every key has the limit's whole
-	// capacity. Omit the key for a limit that all jobs share.
+	// Key is the key that the job counts against, such as a customer's ID. The limit applies to each key
+	// separately. Omit the key for a limit that all jobs share.
 	Key string
 
 	// Cost is how many units of the limit the job uses, from 1 to 1,000,000,000. The default is 1.
@@ -472,7 +475,7 @@ type LimitUse struct {
 }
 
 // Sequence runs the jobs of a queue that have the same key one at a time, in the order in which they were
-// enqueued. The first job stays first while it is scheduled, retrying or held.
+// enqueued. Later jobs wait even while the first job is scheduled, retrying or held.
 type Sequence struct {
 	// Key is the key that identifies the sequence within its queue, such as an invoice's ID.
 	Key string
@@ -488,16 +491,17 @@ type Sequence struct {
 	// modes reject it.
 	Size int
 
-	// HoldOnFailure holds the job when it has failed for good, so that later jobs wait until you approve, reject,
-	// cancel or delete it. By default, the job becomes dead and the sequence continues.
+	// HoldOnFailure holds the job when it has failed permanently, so that later jobs wait until you approve,
+	// reject, cancel or delete it. By default, the job becomes dead and the sequence continues.
 	HoldOnFailure bool
 }
 
 // HoldInfo is one reason why a job may not run. A job can have several holds, and runs when all of them have
 // ended.
 type HoldInfo struct {
-	// ID is the hold's ID, which starts with `hold_`. Pass it with your decision. A hold never changes: if the job
-	// is revised, runs again after it has finished, or asks another question, it gets a hold with a new ID.
+	// ID is the hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never
+	// changes: if the job is revised, runs again after it has finished, or asks another question, the job gets a
+	// hold with a new ID.
 	ID string
 
 	// Kind is what has put the job on hold.
@@ -634,8 +638,8 @@ type ScheduleInfo struct {
 	Runs int
 
 	// Skipped is the number of runs that were skipped. A run is skipped if the previous job is unfinished, another
-	// job holds the unique key, the job cannot join its batch, or the schedule is paused or retimed while the run
-	// is waiting.
+	// job holds the unique key, the job cannot join its batch, or the schedule is paused or its timing changes
+	// while the run is waiting.
 	Skipped int
 
 	// Missed is the number of runs that created no job because the server was down. At most 200 are counted per
@@ -684,12 +688,12 @@ type Artifact struct {
 	URL string
 }
 
-// JobBatch is the batch that a job belongs to, or whose callback it is.
+// JobBatch is the batch that contains a job, or that enqueued it as a callback.
 type JobBatch struct {
 	// ID is the ID of the batch.
 	ID string
 
-	// Counts is how the batch's jobs ended. Only the batch's callback has this field.
+	// Counts is how the batch's jobs ended. This field is set only for the batch's callback job.
 	Counts *BatchCounts
 }
 
@@ -795,7 +799,7 @@ type JobInfo struct {
 	// Agent is the limits, current iteration and cost of an agent job. This field is not set for other jobs.
 	Agent *AgentPosition
 
-	// HoldReason is the reason of the job's first hold. It is empty unless the job is held.
+	// HoldReason is the reason for the first hold in `Holds`. It is empty unless the job is held.
 	HoldReason string
 
 	// Fence is the fencing token of the current lease, or 0 if the job is not leased.
@@ -867,8 +871,8 @@ type JobInfo struct {
 	// worker.
 	Suspended bool
 
-	// Holds lists why the job is held, newest first, except that a question comes last. A finished job lists the
-	// holds that still need a decision, which hold it again if it is retried.
+	// Holds lists the job's holds, newest first, except that a question comes last. A finished job lists the holds
+	// that still need a decision. They apply again if you retry the job.
 	Holds []HoldInfo
 
 	// Cancelling is true if the job has been asked to cancel or is rolling back, and has yet to finish undoing its
@@ -878,7 +882,7 @@ type JobInfo struct {
 	// IdempotencyKey is the job's idempotency key, if it has one.
 	IdempotencyKey string
 
-	// CallbackOf is the batch whose callback this job is, with its counters.
+	// If the job is a batch's callback, that batch and its job counts.
 	CallbackOf *JobBatch
 }
 
@@ -1173,8 +1177,8 @@ const (
 	StepKindQuestion StepKind = "question"
 
 	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's
-	// error, and is empty after a cancellation. From then on, the only steps that can start are the functions
-	// `NAME~undo`.
+	// error, and is empty after a cancellation. From then on, the only steps that can start are undo functions,
+	// which are named `NAME~undo`.
 	StepKindRollback StepKind = "rollback"
 )
 
@@ -1244,7 +1248,8 @@ const (
 
 	// The payload must be a JSON array. If the latest job has never been leased, held or moved and has room, the
 	// items are appended to its payload and no job is created. A job becomes due when its delay has passed, or as
-	// soon as it is full, which means that it has `size` items or that the next items would take it beyond 256 KiB.
+	// soon as it is full. A job is full when it has `size` items, or when the next items would take it beyond 256
+	// KiB.
 	SequenceModeCollect SequenceMode = "collect"
 
 	// The latest job is cancelled, even if it is running, and the new job is appended.
@@ -1274,11 +1279,11 @@ const (
 	// A budget is spent. The hold ends by itself when the budget has room again.
 	HoldKindBudget HoldKind = "budget"
 
-	// The job or one of its ancestors has cost more than one job may. The hold ends by itself if that limit is
+	// The job or one of its ancestors has exceeded a per-job cost limit. The hold ends by itself if that limit is
 	// lifted.
 	HoldKindJobBudget HoldKind = "job_budget"
 
-	// A step wants to reserve an amount that does not fit. The hold ends by itself when the amount fits.
+	// A step wants to reserve more money than is available. The hold ends by itself when enough is available.
 	HoldKindReservation HoldKind = "reservation"
 
 	// A schedule, chain or batch has added the job with a limit that does not exist.
@@ -1296,11 +1301,11 @@ const (
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKindImported HoldKind = "imported"
 
-	// The job was retried or revised in a way that needs a reviewer. It would repeat work under an earlier
-	// approval, or replace a child job although one of its descendants was held, rejected or moved, or has not
-	// undone its steps. A retry also gets this hold if it repeats a step and keeps the unfinished child of a later
-	// call, or continues a child whose work it may have undone. So does a job that starts again after a rollback,
-	// if it still has a signal or a checkpoint from before.
+	// The job was retried or revised in a way that needs a reviewer. There are five cases. The job would repeat
+	// work under an earlier approval. It would replace a child job, although a descendant was held, rejected or
+	// moved, or has not undone its steps. A retry would repeat a step but keep a later step's unfinished child job.
+	// A retry would resume a child job whose work the job may have undone. Or the job would start again with a
+	// signal or checkpoint from before its rollback.
 	HoldKindRepetition HoldKind = "repetition"
 
 	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
@@ -1360,7 +1365,8 @@ const (
 	// An attempt failed. A `retrying` or `dead` event follows.
 	EventTypeFailed EventType = "failed"
 
-	// Someone retried a job manually, or a retried parent has continued its child. Such a child keeps its delay.
+	// Someone retried a job manually, or a child job resumed because its parent was retried. Such a child keeps its
+	// delay.
 	EventTypeRetried EventType = "retried"
 
 	// A job was cancelled.
@@ -1460,7 +1466,8 @@ const (
 	// A job was sent a signal.
 	EventTypeSignalled EventType = "signalled"
 
-	// A job with steps was asked to cancel. It finishes once its handler has had the chance to undo those steps.
+	// Cancellation was requested for a job that has steps. The job finishes once its handler has had the chance to
+	// undo those steps.
 	EventTypeCancelling EventType = "cancelling"
 
 	// A deleted job was brought back from a backup. It can be in any state except `active`.

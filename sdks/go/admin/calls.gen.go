@@ -181,9 +181,9 @@ type PreviewRetryOptions struct {
 	Force bool
 }
 
-// PreviewRetry lists the steps that `Retry` would run again with the same options, and those that it would keep.
-// It changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has
-// not finished, the response is empty.
+// PreviewRetry lists the steps that `Retry` would run again with the same options, and the steps that it would
+// keep. It changes nothing. If the job's steps do not allow that retry, you get the error that `Retry` would
+// return. For a job that has not finished, the response is empty.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
@@ -232,7 +232,7 @@ func (c *Client) Queue(ctx context.Context, queue string) (QueueInfo, error) {
 
 // ListWaitingStepsOptions holds the options of [Client.WaitingSteps].
 type ListWaitingStepsOptions struct {
-	// Queue lists only the steps of this queue. By default, you get those of all queues.
+	// Queue lists only the steps of this queue. By default, you get the steps of all queues.
 	Queue string
 
 	// Limit is the maximum number of steps to return, from 1 to 1,000. The default is 100.
@@ -294,7 +294,7 @@ type ClearQueueOptions struct {
 }
 
 // ClearQueue deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that
-// have started: those that have recorded a step, and the child jobs that a step has enqueued.
+// have started. These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 //
 // queue: The name of the queue.
 func (c *Client) ClearQueue(ctx context.Context, queue string, o ClearQueueOptions, options ...corvo.CallOption) (ClearResult, error) {
@@ -399,8 +399,9 @@ func (c *Client) PauseQueues(ctx context.Context, pattern string, options ...cor
 	return int(response.GetMatched()), err
 }
 
-// ResumeQueues ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another
-// pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+// ResumeQueues resumes the queues that were paused with this pattern. A queue stays paused if it was also paused
+// by its name or by another pattern. If this pattern is not paused, but some of its queues are, the request
+// fails with `WRONG_STATE`.
 //
 // pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
 func (c *Client) ResumeQueues(ctx context.Context, pattern string, options ...corvo.CallOption) (ResumeQueuesResult, error) {
@@ -474,7 +475,7 @@ func (c *Client) Workers(ctx context.Context) ([]WorkerInfo, error) {
 }
 
 // QuietWorker stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the
-// command with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
+// command with its next heartbeat, and its waiting fetch requests return no jobs. The command survives server
 // restarts. It stays in effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is
 // exiting.
 //
@@ -545,8 +546,8 @@ func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, er
 	return decodeEventPage(response), err
 }
 
-// SetGroupWeight sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3
-// gets three times the share of a group with the default weight of 1. The change also applies to jobs that are
+// SetGroupWeight sets a group's share of a queue's workers. A group with weight 3 gets three times the share of
+// a group with the default weight of 1, while both have jobs waiting. The change also applies to jobs that are
 // already waiting.
 //
 // name: The name of the queue.
@@ -584,8 +585,8 @@ func (c *Client) SetGroupDepthLimit(ctx context.Context, name string, max int, o
 //
 // name: The name of the queue.
 //
-// ageing: The waiting time that makes up for one level of priority. Send 0 to turn ageing off. The longest
-// allowed duration is 366 days.
+// ageing: How long a job must wait to gain one priority level. Send 0 to turn ageing off. The longest allowed
+// duration is 366 days.
 func (c *Client) SetAgeing(ctx context.Context, name string, ageing time.Duration, options ...corvo.CallOption) error {
 	check, request := new(convert.Check), new(corvov1.SetAgeingRequest)
 	request.Name = check.Queue(name)
@@ -618,13 +619,14 @@ func (c *Client) Groups(ctx context.Context, name string, o ListGroupsOptions) (
 
 // DemandOptions holds the options of [Client.Demand].
 type DemandOptions struct {
-	// Max is the most jobs with limits or a group that `runnable` counts, up to 10,000. The default is 1,000.
+	// Max caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The default is
+	// 1,000.
 	Max int
 }
 
-// Demand returns how many jobs are running or could start right now. Scale your workers on this figure and not
-// on the queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are
-// waiting for a limit.
+// Demand returns how many jobs are running or could start right now. Scale your workers on this figure instead
+// of the queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting
+// for a limit.
 //
 // queues: The queues to count, from 1 to 100. A queue that does not exist counts as 0.
 func (c *Client) Demand(ctx context.Context, queues []string, o DemandOptions) (Demand, error) {
@@ -649,9 +651,9 @@ type SetRetentionOptions struct {
 	// longest allowed duration is 36,600 days.
 	Cancelled *time.Duration
 
-	// MaxBytes is the most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest
-	// finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit. The largest
-	// allowed value is 9,007,199,254,740,991.
+	// MaxBytes is the most disk space that the queue's finished jobs may use, in bytes. Above this limit, the
+	// oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit. The
+	// largest allowed value is 9,007,199,254,740,991.
 	MaxBytes *int64
 }
 
@@ -689,8 +691,8 @@ func (c *Client) RemoveRetention(ctx context.Context, queue string, options ...c
 }
 
 // SetTextIndex turns a queue's text index on or off. Searches return the same jobs either way. Without the
-// index, a search for text reads the payloads, which is slow for very large queues. With it, each job costs more
-// CPU time and disk space.
+// index, a search for text reads the payloads, which is slow for very large queues. With the index, each job
+// costs more CPU time and disk space.
 //
 // queue: The name of the queue.
 //
@@ -1069,8 +1071,8 @@ func (g *Access) Namespaces(ctx context.Context) ([]NamespaceInfo, error) {
 // NamespaceOptions holds the options of [Access.CreateNamespace].
 type NamespaceOptions struct {
 	// Shard is the number of the shard that will store the namespace, starting at 0. The default is the shard with
-	// the fewest namespaces. A namespace can never change shards, so the request fails if the name was already
-	// placed in a different shard, for example by an earlier API key or job.
+	// the fewest namespaces. A namespace can never change shards, so the request fails if the name is already
+	// assigned to a different shard, for example by an earlier API key or job.
 	Shard *int
 
 	// Restore brings back a deleted namespace of this name, with the jobs and secrets that it still has. Its API
@@ -1092,9 +1094,9 @@ func (g *Access) CreateNamespace(ctx context.Context, name string, o NamespaceOp
 	return err
 }
 
-// DeleteNamespace deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until
-// you restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does
-// not give its name to a new namespace. You cannot delete the `default` namespace.
+// DeleteNamespace deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working
+// until you restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you
+// cannot reuse its name for a new namespace. You cannot delete the `default` namespace.
 //
 // name: The name of the namespace.
 func (g *Access) DeleteNamespace(ctx context.Context, name string, options ...corvo.CallOption) error {
@@ -1188,8 +1190,8 @@ type FulltextOptions struct {
 // Fulltext returns the jobs whose payload or tags contain all the words that you search for, newest first. If
 // there are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
 // compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `Limit`
-// has not been reached. Words match in either case and without accents. The search reads the payloads of queues
-// that have no text index (see `SetTextIndex`).
+// has not been reached. Word matching ignores case and accents. The search reads the payloads of queues that
+// have no text index (see `SetTextIndex`).
 //
 // text: The text to search for. The maximum length is 1,000 characters.
 func (g *Search) Fulltext(ctx context.Context, text string, o FulltextOptions) (TextMatches, error) {
@@ -1355,8 +1357,8 @@ func (g *Search) SetErrorGroup(ctx context.Context, id string, o SetErrorGroupOp
 	return err
 }
 
-// Get returns a batch with the number of its jobs in each outcome. A finished batch remains available until the
-// retention period has passed.
+// Get returns a batch with its job counts by outcome. A finished batch remains available until the retention
+// period has passed.
 //
 // batchID: The ID of the batch.
 //
@@ -1448,7 +1450,7 @@ func (g *Batches) Children(ctx context.Context, jobID string, o ChildrenOptions)
 }
 
 // List returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+// server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
 //
 // Result: The budgets, sorted by scope and then by target.
 func (g *Budgets) List(ctx context.Context) ([]BudgetInfo, error) {
@@ -1521,16 +1523,16 @@ type LimitOptions struct {
 	// in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
 	Burst int
 
-	// Patterns lists the patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job.
-	// This includes jobs that are already waiting or running, and queues that are created later. A job that does
-	// not name the limit uses one unit of the empty key. To create or change a limit with patterns, you also need
-	// the permission `queues:configure`. The list can have at most 25 items.
+	// Patterns applies the limit to every job in the queues that match these patterns, such as `thumbnails.*`. This
+	// includes jobs that are already waiting or running, and queues that are created later. A job that does not
+	// name the limit uses one unit of the empty key. To create or change a limit with patterns, you also need the
+	// permission `queues:configure`. The list can have at most 25 items.
 	Patterns []string
 }
 
 // Put creates a limit, or changes the limit that has the same name. You can call this method at every startup,
-// because an unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies
-// from the next start, and does not stop running jobs.
+// because resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to
+// jobs that start afterwards, and does not stop running jobs.
 //
 // name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores.
 //
@@ -1642,8 +1644,8 @@ func (g *Limits) Pause(ctx context.Context, name string, key string, o PauseLimi
 	return decodeLimitKeyInfo(response.GetKey()), err
 }
 
-// Resume resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so
-// its rate limit lets the next job start immediately.
+// Resume resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond
+// the key's rate limit, so the next job can start immediately.
 //
 // name: The name of the limit.
 //
@@ -1831,8 +1833,8 @@ func (g *Webhooks) CallbackSecret(ctx context.Context, options ...corvo.CallOpti
 	return response.GetSecret(), err
 }
 
-// SetCallbackSecret replaces the secret that signs the callbacks of your namespace's jobs. It also signs all
-// further attempts of earlier callbacks, so let your endpoint accept both secrets first.
+// SetCallbackSecret replaces the secret that signs the callbacks of your namespace's jobs. The new secret also
+// signs all further attempts of earlier callbacks, so make your endpoint accept both secrets first.
 //
 // secret: The new secret. Use `whsec_` followed by at least 24 random bytes in base64. The maximum length is 256
 // characters.
@@ -1856,7 +1858,7 @@ type ServerInfo struct {
 	PayloadBytesMax int64
 
 	// Features lists the optional features that the server supports, such as `flow`, `time_limit` and
-	// `watch_leases`. An older server would ignore the options of a feature that it does not list.
+	// `watch_leases`. If an older server does not list a feature, it ignores that feature's options.
 	Features []string
 }
 
@@ -1882,8 +1884,9 @@ type PreviewedStep struct {
 	State corvo.StepState
 
 	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
-	// second time. That is so if it has completed, or if the handler went on with further steps after its failure
-	// or cancellation. For a call, it is true if a new child starts, and false if the call continues its child.
+	// second time. This happens if the function has completed, or if the handler ran further steps after the
+	// function failed or was cancelled. For a call, it is true if a new child starts, and false if the call
+	// continues its child.
 	NewKey bool
 }
 
@@ -1919,9 +1922,9 @@ type Explanation struct {
 	// job. It is not set if no estimate is possible.
 	EstimatedStartAt time.Time
 
-	// Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
-	// several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
-	// access that job's queue.
+	// RootCause is the job that ultimately blocks this job, if this job waits for a child, a dependency or an
+	// earlier job of its sequence. If several jobs block it, Corvo prefers one that needs someone to act. The field
+	// is not set in a deadlock, or if you cannot access the blocking job's queue.
 	RootCause *RootCause
 }
 
@@ -1967,19 +1970,19 @@ type WaitReason struct {
 	Key string
 }
 
-// RootCause is the job at the end of a chain of waits, and why that job has not finished.
+// RootCause is the job that ultimately blocks the explained job, and why it has not finished.
 type RootCause struct {
-	// JobID is the ID of that job.
+	// JobID is the ID of the blocking job.
 	JobID string
 
-	// Queue is the queue that it belongs to.
+	// Queue is the blocking job's queue.
 	Queue string
 
-	// Reason its most important reason, with a remedy if there is one.
+	// Reason is the main reason why the blocking job has not finished, with a remedy if there is one.
 	Reason *WaitReason
 
-	// ViaJobIDs lists the IDs of the first 10 jobs between the explained job and that job, each of which waits for
-	// the next.
+	// ViaJobIDs lists the IDs of the first 10 jobs between the explained job and the blocking job, each of which
+	// waits for the next.
 	ViaJobIDs []string
 }
 
@@ -2060,7 +2063,7 @@ type QueueInfo struct {
 	// MaxGroupDepth is the maximum number of unfinished jobs in each group. It is 0 if there is no limit.
 	MaxGroupDepth int
 
-	// Ageing is the waiting time that makes up for one level of priority. It is 0 if ageing is off.
+	// Ageing is how long a job must wait to gain one priority level. It is 0 if ageing is off.
 	Ageing time.Duration
 
 	// Retention is the queue's own retention settings. It is not set if the server's defaults apply.
@@ -2069,7 +2072,8 @@ type QueueInfo struct {
 	// TextIndex is true if the words in the queue's payloads are indexed for search.
 	TextIndex bool
 
-	// UnfinishedBytes is the disk space that the large values of unfinished jobs use on each node, in bytes.
+	// UnfinishedBytes is the disk space that unfinished jobs' large payloads, checkpoints and results use on each
+	// node, in bytes.
 	UnfinishedBytes int64
 
 	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
@@ -2221,7 +2225,7 @@ type ClusterStatus struct {
 	// is not responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader`
 	// means that the cluster has no leader. `copying` means that this node is copying data from the leader, and
 	// `starting` means that it is not ready yet. `frozen` means that all writes are rejected, because the server
-	// runs with `--inspect` or another server has restored its backup and taken its place.
+	// runs with `--inspect` or has been replaced by a server that was restored from its backup.
 	Status string
 
 	// LeaderID is the name of the leader. It is empty if no leader is known.
@@ -2317,8 +2321,8 @@ type ClusterStatus struct {
 	// if you have access to all queues in the `default` namespace.
 	DiskUsage *DiskUsage
 
-	// DefaultRetention is the retention flags that are in effect. If the nodes have different flags, these are the
-	// values that keep the most jobs. The durations apply to queues that do not set their own, and `max_bytes`
+	// DefaultRetention is the retention flags that are in effect. If the nodes have different flags, the values
+	// that keep the most jobs apply. The durations apply to queues that do not set their own, and `max_bytes`
 	// limits the finished jobs of all queues together.
 	DefaultRetention *Retention
 
@@ -2412,9 +2416,9 @@ type NodeInfo struct {
 	// Behind is true if the node is reachable, but is still starting or has not caught up with the leader.
 	Behind bool
 
-	// CertificateExpiresAt is when the node's TLS certificate expires. If another certificate of its chain or all
-	// authorities in `--tls-client-ca` expire earlier, this is that time. It is not set if the node does not use
-	// TLS.
+	// CertificateExpiresAt is when the node's TLS certificate expires. You get an earlier time if another
+	// certificate in the chain expires first, or if all certificate authorities in `--tls-client-ca` do. The field
+	// is not set if the node does not use TLS.
 	CertificateExpiresAt time.Time
 
 	// Drained is true if an operator has drained the node, so that it leads only if no other node can.
@@ -2428,11 +2432,11 @@ type NodeInfo struct {
 	CopiedBytes uint64
 
 	// CopyTotalBytes is the estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is
-	// not receiving one.
+	// not receiving a copy.
 	CopyTotalBytes uint64
 
-	// Archive is what the node has found in its archive, which holds finished jobs and large payloads. Only admins
-	// of the whole server see it.
+	// Archive is the result of the node's check for damage in its archive, which holds finished jobs and large
+	// payloads. Only admins of the whole server see it.
 	Archive *ArchiveStatus
 
 	// DiskForecast is when the node expects its disk to be full. It is not set during a new node's first five
@@ -2447,22 +2451,22 @@ type NodeInfo struct {
 // ArchiveStatus is the result of a node's background check of its archive. If damage has destroyed the
 // boundaries between several records, they count as one record.
 type ArchiveStatus struct {
-	// DamagedRecords is the damaged records that the node has not repaired yet, for example because another node is
-	// down.
+	// DamagedRecords is the number of damaged records that the node has not repaired yet, for example because
+	// another node is down.
 	DamagedRecords int
 
-	// LostRecords is the damaged records of which no node has an intact copy.
+	// LostRecords is the number of damaged records that have no intact copy on any node.
 	LostRecords int
 
 	// LostJobIDs lists up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown,
-	// its ID has zeros in that place. You can use such an ID to delete the job.
+	// its ID has zeros in place of that time. You can use such an ID to delete the job.
 	LostJobIDs []string
 
-	// RepairedRecords is the records that the node has repaired since it started.
+	// RepairedRecords is the number of records that the node has repaired since it started.
 	RepairedRecords int
 
-	// CheckedAt is when the node last finished reading its whole archive. It is absent until the first check after
-	// a start has ended.
+	// CheckedAt is when the node last finished reading its whole archive. After the node starts, it is not set
+	// until the first check has finished.
 	CheckedAt time.Time
 
 	// Problem is why a repair or the latest check has not succeeded.
@@ -2486,8 +2490,8 @@ type DiskForecast struct {
 // ContinuousBackupStatus is the state of one node's continuous backup. Each node uploads the shards that it
 // leads.
 type ContinuousBackupStatus struct {
-	// Timeline is the number of the timeline that the cluster writes. It is 0 until the node has reached the
-	// bucket.
+	// Timeline is the number of the timeline (a separate backup history in the bucket) that the cluster writes to.
+	// It is 0 until the node has reached the bucket.
 	Timeline int
 
 	// Lag is the age of the oldest change that cannot be restored from the bucket yet. It is 0 if everything has
@@ -2574,8 +2578,8 @@ type ShardStatus struct {
 }
 
 // DiskUsage is what uses the space in a node's data directory. All sizes are in bytes, and count the space that
-// files really take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be
-// 10 seconds old.
+// files really take, as `du` does. The figures for the log, the snapshots, the search index and the reserved
+// space can be 10 seconds old.
 type DiskUsage struct {
 	// UnfinishedBytes is the large payloads, checkpoints and results of unfinished jobs.
 	UnfinishedBytes int64
@@ -2599,14 +2603,14 @@ type DiskUsage struct {
 	ReservedBytes int64
 }
 
-// SettingDifference is a server flag whose value differs between the nodes of a cluster, or a retention flag
-// that no node has any more, and whose last value therefore still applies.
+// SettingDifference is a server flag whose value differs between a cluster's nodes. It can also be a retention
+// flag that has been removed from every node, in which case its last value still applies.
 type SettingDifference struct {
 	// Flag is the name of the flag without its leading dashes, such as `retention-dead`.
 	Flag string
 
-	// Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its last
-	// known value. A long value is shortened, and ends with a hash of the whole value.
+	// Each node's value, such as `30d` or `not set`, keyed by node name. A node that is down is listed with its
+	// last known value. A long value is shortened, and ends with a hash of the whole value.
 	Values map[string]string
 
 	// Effective is the value that the whole cluster uses. It is empty if each node uses its own value.
@@ -2970,9 +2974,10 @@ type AuditEntry struct {
 	// Note is the note in which the caller explained the change, if any, truncated to 1,024 characters.
 	Note string
 
-	// Decision is what an approval, a rejection or a revision has decided, for example `approved
+	// Decision is the decision, if the request was an approval, a rejection or a revision, for example `approved
 	// hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
-	// because that is erased with its job. For a bulk action, it has the action, the filter and the number of jobs.
+	// because that text is erased with its job. For a bulk action, this field has the action, the filter and the
+	// number of jobs.
 	Decision string
 }
 
@@ -3097,12 +3102,13 @@ type JobFilter struct {
 	// LimitName matches jobs that use the limit with this name.
 	LimitName *string
 
-	// LimitKey matches jobs that use this key of the limit `LimitName`, or of any limit if you do not name one. An
+	// LimitKey matches jobs that use this key of the limit `LimitName`, or of any limit if you omit `LimitName`. An
 	// empty key matches jobs that use the limit without a key.
 	LimitKey *string
 
-	// HoldKind matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`.
-	// That is the hold to which an approval or rejection applies by default. The list can have at most 100 items.
+	// HoldKind matches held jobs whose first listed hold has one of these kinds, such as `question`, `policy` or
+	// `budget`. That is the hold to which an approval or rejection applies by default. The list can have at most
+	// 100 items.
 	HoldKind []corvo.HoldKind
 
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
@@ -3214,8 +3220,8 @@ type BatchInfo struct {
 	// CallbackQueue is the queue for the callback job. It is empty if the batch has no callback.
 	CallbackQueue string
 
-	// CallbackPayload is the payload of the callback job. Once the batch has completed, only that job has the
-	// payload, so that deleting the job erases it.
+	// CallbackPayload is the payload of the callback job. Once the batch has completed, only the callback job
+	// stores the payload, so deleting that job erases it.
 	CallbackPayload json.RawMessage
 
 	// CallbackJobID is the ID of the callback job, once it has been enqueued.
@@ -3282,8 +3288,8 @@ type Dependencies struct {
 // `Failed`, `Cancelled` and `Deleted`. The counts cover all queues, so they are 0 if your API key is limited to
 // certain queues.
 type Children struct {
-	// Total is the number of children, including deleted ones. All counts return to 0 when the server's retention
-	// has passed since the last child finished.
+	// Total is the number of children, including deleted ones. All counts reset to 0 when the server's retention
+	// period has passed since the last child finished.
 	Total int64
 
 	// Pending is the number of children that have not finished.
@@ -3395,8 +3401,8 @@ type FoundJob struct {
 	// Flow is the job's limits, group and sequence, if it has any.
 	Flow *corvo.Flow
 
-	// Holds lists why the job is held, newest first, except that a question comes last. It is empty unless the job
-	// is held.
+	// Holds lists the job's holds, newest first, except that a question comes last. It is empty unless the job is
+	// held.
 	Holds []corvo.HoldInfo
 
 	// Suspended is true if the job is suspended until a step finishes. Its state is then `scheduled` or `held`.
@@ -3581,8 +3587,8 @@ type BulkGroup struct {
 	// Count is the number of jobs in the group.
 	Count int64
 
-	// HoldKind is the kind of the jobs' first hold, which an approval or rejection would decide. It is empty unless
-	// they are held.
+	// HoldKind is the kind of the first hold that these jobs list. An approval or rejection would apply to that
+	// hold. The field is empty unless the jobs are held.
 	HoldKind string
 
 	// Suspended is true if the jobs are suspended until a step finishes.
@@ -3637,7 +3643,7 @@ type BulkTask struct {
 	// Spread is the period over which the task spreads its work. It is 0 if the task runs as fast as possible.
 	Spread time.Duration
 
-	// Force is true if a `cancel` action stops jobs with steps at once.
+	// Force is true if a `cancel` action immediately stops jobs that have steps.
 	Force bool
 }
 
@@ -3648,7 +3654,8 @@ type BulkItemOutcome struct {
 
 	// `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
 	// `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps
-	// and has completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
+	// and has completed, rolled back, or compensated for a failure or cancellation. Retry such a job individually
+	// with `from_step` or `from_start`.
 	Outcome string
 }
 
@@ -3668,7 +3675,7 @@ type EventPage struct {
 	Newest uint64
 }
 
-// LimitInfo is a limit with its current usage. Each key has the whole capacity.
+// LimitInfo is a limit with its current usage. The limit applies to each key separately.
 type LimitInfo struct {
 	// Name is the name of the limit.
 	Name string
@@ -3711,7 +3718,7 @@ type LimitInfo struct {
 	// BurstIsSet is true if `Burst` was set explicitly, and false if it was computed from `Rate`.
 	BurstIsSet bool
 
-	// Patterns lists the patterns of the queues in which the limit applies to every job.
+	// Queue name patterns. The limit applies to every job in a matching queue.
 	Patterns []string
 }
 
@@ -3771,8 +3778,7 @@ type LimitHolder struct {
 	Cost int
 }
 
-// LimitOverride is the values in which a key differs from its limit. The key takes all other values from the
-// limit.
+// LimitOverride is the values that one key overrides. The key takes all other values from the limit.
 type LimitOverride struct {
 	// Concurrency is the key's concurrency limit in units, or 0 for no concurrency limit.
 	Concurrency int
@@ -4034,7 +4040,7 @@ type GroupInfo struct {
 	Unfinished int64
 }
 
-// Demand is how many jobs the workers of some queues could be running now.
+// Demand is how many jobs from the requested queues could be running now.
 type Demand struct {
 	// Active is the number of jobs that are running.
 	Active int64
@@ -5625,9 +5631,9 @@ const (
 	// `current` is how much of it is in use, and `workers` lists some of them. `Queues` omits these details.
 	WaitCodeWorkersBusy WaitCode = "workers_busy"
 
-	// A key of one of the job's limits is closed. `name` is the limit, `key` is the key, and `detail` is the key's
-	// state. `limit` is the capacity and `current` is how much of it is in use. `job_ids` and `workers` list some
-	// of the jobs that are using it, and `until` says when the key opens, if that is known.
+	// One of the job's limits is not letting jobs with this key start. `name` is the limit, `key` is the key, and
+	// `detail` is the key's state. `limit` is the capacity and `current` is how much of it is in use. `job_ids` and
+	// `workers` list some of the jobs that are using it, and `until` says when jobs can start again, if known.
 	WaitCodeLimit WaitCode = "limit"
 
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first
@@ -5639,15 +5645,15 @@ const (
 	WaitCodeWaitsForStep WaitCode = "waits_for_step"
 
 	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first
-	// jobs of the cycle. Corvo prevents such cycles, except among thousands of linked jobs.
+	// jobs of the cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
 	WaitCodeDeadlock WaitCode = "deadlock"
 
-	// The job is waiting for the signal given in `key`, but the step given in `name` has taken such a signal, or
-	// will take the next one. `at` says when it took the signal.
+	// The job is waiting for the signal given in `key`, but another step, given in `name`, has consumed that signal
+	// or is first in line for it. `at` says when that step consumed the signal.
 	WaitCodeSignalTaken WaitCode = "signal_taken"
 
-	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons say what it is
-	// waiting for.
+	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons in the
+	// response say what the job is waiting for.
 	WaitCodeCancelling WaitCode = "cancelling"
 )
 
@@ -5680,7 +5686,7 @@ const (
 	// Jobs can start.
 	LimitKeyStateOpen LimitKeyState = "open"
 
-	// The key has reached its concurrency limit, or is saving room for a job with a high cost.
+	// The key has reached its concurrency limit, or is reserving capacity for a job with a high cost.
 	LimitKeyStateFull LimitKeyState = "full"
 
 	// The key has reached its rate limit.

@@ -375,9 +375,9 @@ export class AccessBase {
   }
 
   /**
-   * Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore
-   * it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give
-   * its name to a new namespace. You cannot delete the `default` namespace.
+   * Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you
+   * restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot
+   * reuse its name for a new namespace. You cannot delete the `default` namespace.
    *
    * @param name The name of the namespace.
    */
@@ -450,8 +450,8 @@ export class SearchBase {
    * Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are
    * no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
    * compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
-   * `limit` has not been reached. Words match in either case and without accents. The search reads the payloads
-   * of queues that have no text index (see `setTextIndex`).
+   * `limit` has not been reached. Word matching ignores case and accents. The search reads the payloads of
+   * queues that have no text index (see `setTextIndex`).
    *
    * @param text The text to search for. The maximum length is 1,000 characters.
    */
@@ -655,8 +655,8 @@ export class BatchesBase {
   }
 
   /**
-   * Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the
-   * retention period has passed.
+   * Returns a batch with its job counts by outcome. A finished batch remains available until the retention
+   * period has passed.
    *
    * @param batchId The ID of the batch.
    *
@@ -770,7 +770,7 @@ export class BudgetsBase {
 
   /**
    * Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-   * server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+   * server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
    *
    * @returns The budgets, sorted by scope and then by target.
    */
@@ -821,8 +821,8 @@ export class Limits {
 
   /**
    * Creates a limit, or changes the limit that has the same name. You can call this method at every startup,
-   * because an unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies
-   * from the next start, and does not stop running jobs.
+   * because resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies
+   * to jobs that start afterwards, and does not stop running jobs.
    *
    * @param name The name of the limit, which can contain up to 64 letters, digits, dots, dashes and underscores.
    *
@@ -932,8 +932,8 @@ export class Limits {
   }
 
   /**
-   * Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its
-   * rate limit lets the next job start immediately.
+   * Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the
+   * key's rate limit, so the next job can start immediately.
    *
    * @param name The name of the limit.
    *
@@ -1056,7 +1056,8 @@ export class SchedulesBase {
   }
 
   /**
-   * Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+   * Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the
+   * pause.
    *
    * @param name The name of the schedule.
    */
@@ -1229,8 +1230,8 @@ export class Webhooks {
   }
 
   /**
-   * Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of
-   * earlier callbacks, so let your endpoint accept both secrets first.
+   * Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+   * attempts of earlier callbacks, so make your endpoint accept both secrets first.
    *
    * @param secret The new secret. Use `whsec_` followed by at least 24 random bytes in base64. The maximum
    * length is 256 characters.
@@ -1263,9 +1264,9 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Lists the steps that `retry` would run again with the same options, and those that it would keep. It changes
-   * nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not
-   * finished, the response is empty.
+   * Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
+   * changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
+   * For a job that has not finished, the response is empty.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    */
@@ -1408,7 +1409,7 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have
-   * started: those that have recorded a step, and the child jobs that a step has enqueued.
+   * started. These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
    *
    * @param queue The name of the queue.
    */
@@ -1537,8 +1538,9 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern.
-   * If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+   * Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its
+   * name or by another pattern. If this pattern is not paused, but some of its queues are, the request fails
+   * with `WRONG_STATE`.
    *
    * @param pattern A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
    */
@@ -1609,7 +1611,7 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
-   * with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
+   * with its next heartbeat, and its waiting fetch requests return no jobs. The command survives server
    * restarts. It stays in effect for 7 days, unless you call `resumeWorker` or the worker reports that it is
    * exiting.
    *
@@ -1656,16 +1658,16 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back,
-   * and a scheduled or retrying job skips its delay. Use `ifState` to say which of these you expect. The request
-   * fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with
-   * `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or that finished while it
-   * was waiting for a decision, is held again. A job's calls continue their child jobs. Retrying a child that is
-   * not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use
-   * its outcome. If the job has steps, `previewRetry` tells you which of them will run again.
+   * and a scheduled or retrying job skips its delay. Use `ifState` to say which state you expect. The request
+   * fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with
+   * `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that finished while it
+   * was waiting for approval, is held again. Steps that called child jobs resume the same children. Retrying a
+   * child that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent
+   * can still use its outcome. If the job has steps, `previewRetry` tells you which of them will run again.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    *
-   * @returns Why the job is held after the retry. It then runs only when that hold has ended, for example
+   * @returns Why the job is held after the retry. The job runs only when that hold has ended, for example
    * through `approve`. The field is empty if the job is not held.
    */
   async retry(jobId: JobRef, options: RetryJobOptions = {}): Promise<string> {
@@ -1683,16 +1685,18 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure
-   * in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest.
-   * A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless you
-   * set `force`. Without `force`, the step functions that it is running are not interrupted. You can ask that of
-   * a job with any hold, but its handler runs only when the hold has ended.
+   * Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
+   * question, a budget or its failure in a sequence. If the job is running, its worker finds out with the next
+   * heartbeat at the latest. A job that has recorded steps stays unfinished until its handler has had the chance
+   * to undo them, unless you set `force`. Without `force`, running step functions are not interrupted. A job
+   * with recorded steps accepts a cancellation without `force` under any hold, but its handler runs only when
+   * the hold has ended.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    *
-   * @returns `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps
-   * is cancelled immediately all the same. A job with steps finishes once its handler has undone them.
+   * @returns `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without
+   * steps is cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its
+   * handler has undone them.
    */
   async cancel(jobId: JobRef, options: CancelJobOptions = {}): Promise<CancelStatus> {
     checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true });
@@ -1707,8 +1711,8 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-   * already has a hold that only a decision can end and that outlasts a retry, such as another operator's or a
-   * policy's.
+   * already has a hold that needs a reviewer's decision and survives a retry, such as a hold from another
+   * operator or an approval policy.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    */
@@ -1849,8 +1853,8 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three
-   * times the share of a group with the default weight of 1. The change also applies to jobs that are already
+   * Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with
+   * the default weight of 1, while both have jobs waiting. The change also applies to jobs that are already
    * waiting.
    *
    * @param name The name of the queue.
@@ -1891,8 +1895,8 @@ export class ClientBase extends WorkCalls {
    *
    * @param name The name of the queue.
    *
-   * @param ageingMs The waiting time in milliseconds that makes up for one level of priority. Send 0 to turn
-   * ageing off. The longest allowed duration is 366 days.
+   * @param ageingMs How long a job must wait to gain one priority level, in milliseconds. Send 0 to turn ageing
+   * off. The longest allowed duration is 366 days.
    */
   async setAgeing(name: string, ageingMs: number, options: ChangeOptions = {}): Promise<void> {
     checkOptions("setAgeing", options, { ...changeOptionNames });
@@ -1921,9 +1925,9 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-   * queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are
-   * waiting for a limit.
+   * Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+   * queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a
+   * limit.
    *
    * @param queues The queues to count, from 1 to 100. A queue that does not exist counts as 0.
    */
@@ -1972,8 +1976,8 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search
-   * for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and
-   * disk space.
+   * for text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU
+   * time and disk space.
    *
    * @param queue The name of the queue.
    *

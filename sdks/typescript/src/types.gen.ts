@@ -53,8 +53,9 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
 export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted";
 
 /**
- * `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is
- * cancelled immediately all the same. A job with steps finishes once its handler has undone them.
+ * `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without steps is
+ * cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler has
+ * undone them.
  */
 export type CancelStatus = "cancelled" | "cancelling";
 
@@ -72,8 +73,9 @@ export type OnExceed = "hold" | "reject" | "alert_only";
 
 /**
  * The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
- * `reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were
- * selected or previewed. They never answer a question or grant a reservation.
+ * `reject`. The actions `approve` and `reject` apply to the first hold that each job lists, and skip jobs that
+ * were held again after they were selected or previewed. They never answer a step's question or grant a budget
+ * reservation.
  */
 export type BulkAction = "retry" | "delete" | "cancel" | "move" | "requeue" | "change_priority" | "hold" | "approve" | "reject";
 
@@ -89,8 +91,8 @@ export interface ServerInfo {
    */
   payloadBytesMax: number;
   /**
-   * The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. An older
-   * server would ignore the options of a feature that it does not list.
+   * The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. If an older
+   * server does not list a feature, it ignores that feature's options.
    */
   features: string[];
 }
@@ -113,8 +115,9 @@ export interface PreviewedStep {
   state: StepState;
   /**
    * True if the step's function gets a new idempotency key, so that other services perform its action a second
-   * time. That is so if it has completed, or if the handler went on with further steps after its failure or
-   * cancellation. For a call, it is true if a new child starts, and false if the call continues its child.
+   * time. This happens if the function has completed, or if the handler ran further steps after the function
+   * failed or was cancelled. For a call, it is true if a new child starts, and false if the call continues its
+   * child.
    */
   newKey: boolean;
 }
@@ -146,9 +149,9 @@ export interface Explanation {
    */
   estimatedStartAt: Date | undefined;
   /**
-   * Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of
-   * several such jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot
-   * access that job's queue.
+   * The job that ultimately blocks this job, if this job waits for a child, a dependency or an earlier job of
+   * its sequence. If several jobs block it, Corvo prefers one that needs someone to act. The field is not set in
+   * a deadlock, or if you cannot access the blocking job's queue.
    */
   rootCause: RootCause | undefined;
 }
@@ -183,15 +186,18 @@ export interface WaitReason {
   key: string;
 }
 
-/** The job at the end of a chain of waits, and why that job has not finished. */
+/** The job that ultimately blocks the explained job, and why it has not finished. */
 export interface RootCause {
-  /** The ID of that job. */
+  /** The ID of the blocking job. */
   jobId: string;
-  /** The queue that it belongs to. */
+  /** The blocking job's queue. */
   queue: string;
-  /** Its most important reason, with a remedy if there is one. */
+  /** The main reason why the blocking job has not finished, with a remedy if there is one. */
   reason: WaitReason | undefined;
-  /** The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next. */
+  /**
+   * The IDs of the first 10 jobs between the explained job and the blocking job, each of which waits for the
+   * next.
+   */
   viaJobIds: string[];
 }
 
@@ -246,13 +252,13 @@ export interface QueueInfo {
   why: WaitReason | undefined;
   /** The maximum number of unfinished jobs in each group. It is 0 if there is no limit. */
   maxGroupDepth: number;
-  /** The waiting time in milliseconds that makes up for one level of priority. It is 0 if ageing is off. */
+  /** How long a job must wait to gain one priority level, in milliseconds. It is 0 if ageing is off. */
   ageingMs: number;
   /** The queue's own retention settings. It is not set if the server's defaults apply. */
   retention: Retention | undefined;
   /** True if the words in the queue's payloads are indexed for search. */
   textIndex: boolean;
-  /** The disk space that the large values of unfinished jobs use on each node, in bytes. */
+  /** The disk space that unfinished jobs' large payloads, checkpoints and results use on each node, in bytes. */
   unfinishedBytes: number;
   /** The disk space that finished jobs use on each node, in bytes. */
   finishedBytes: number;
@@ -386,7 +392,7 @@ export interface ClusterStatus {
    * responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader` means
    * that the cluster has no leader. `copying` means that this node is copying data from the leader, and
    * `starting` means that it is not ready yet. `frozen` means that all writes are rejected, because the server
-   * runs with `--inspect` or another server has restored its backup and taken its place.
+   * runs with `--inspect` or has been replaced by a server that was restored from its backup.
    */
   status: "healthy" | "degraded" | "read_only" | "no_leader" | "copying" | "starting" | "frozen";
   /** The name of the leader. It is empty if no leader is known. */
@@ -466,8 +472,8 @@ export interface ClusterStatus {
    */
   diskUsage: DiskUsage | undefined;
   /**
-   * The retention flags that are in effect. If the nodes have different flags, these are the values that keep
-   * the most jobs. The durations apply to queues that do not set their own, and `max_bytes` limits the finished
+   * The retention flags that are in effect. If the nodes have different flags, the values that keep the most
+   * jobs apply. The durations apply to queues that do not set their own, and `max_bytes` limits the finished
    * jobs of all queues together.
    */
   defaultRetention: Retention | undefined;
@@ -551,8 +557,9 @@ export interface NodeInfo {
   /** True if the node is reachable, but is still starting or has not caught up with the leader. */
   behind: boolean;
   /**
-   * When the node's TLS certificate expires. If another certificate of its chain or all authorities in
-   * `--tls-client-ca` expire earlier, this is that time. It is not set if the node does not use TLS.
+   * When the node's TLS certificate expires. You get an earlier time if another certificate in the chain expires
+   * first, or if all certificate authorities in `--tls-client-ca` do. The field is not set if the node does not
+   * use TLS.
    */
   certificateExpiresAt: Date | undefined;
   /** True if an operator has drained the node, so that it leads only if no other node can. */
@@ -565,13 +572,13 @@ export interface NodeInfo {
   /** How many bytes of the leader's data the node has received, while it is copying that data. */
   copiedBytes: number;
   /**
-   * The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving
-   * one.
+   * The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving a
+   * copy.
    */
   copyTotalBytes: number;
   /**
-   * What the node has found in its archive, which holds finished jobs and large payloads. Only admins of the
-   * whole server see it.
+   * The result of the node's check for damage in its archive, which holds finished jobs and large payloads. Only
+   * admins of the whole server see it.
    */
   archive: ArchiveStatus | undefined;
   /**
@@ -591,20 +598,20 @@ export interface NodeInfo {
  * records, they count as one record.
  */
 export interface ArchiveStatus {
-  /** The damaged records that the node has not repaired yet, for example because another node is down. */
+  /** The number of damaged records that the node has not repaired yet, for example because another node is down. */
   damagedRecords: number;
-  /** The damaged records of which no node has an intact copy. */
+  /** The number of damaged records that have no intact copy on any node. */
   lostRecords: number;
   /**
    * Up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its ID has zeros
-   * in that place. You can use such an ID to delete the job.
+   * in place of that time. You can use such an ID to delete the job.
    */
   lostJobIds: string[];
-  /** The records that the node has repaired since it started. */
+  /** The number of records that the node has repaired since it started. */
   repairedRecords: number;
   /**
-   * When the node last finished reading its whole archive. It is absent until the first check after a start has
-   * ended.
+   * When the node last finished reading its whole archive. After the node starts, it is not set until the first
+   * check has finished.
    */
   checkedAt: Date | undefined;
   /** Why a repair or the latest check has not succeeded. */
@@ -629,7 +636,10 @@ export interface DiskForecast {
 
 /** The state of one node's continuous backup. Each node uploads the shards that it leads. */
 export interface ContinuousBackupStatus {
-  /** The number of the timeline that the cluster writes. It is 0 until the node has reached the bucket. */
+  /**
+   * The number of the timeline (a separate backup history in the bucket) that the cluster writes to. It is 0
+   * until the node has reached the bucket.
+   */
   timeline: number;
   /**
    * The age of the oldest change that cannot be restored from the bucket yet, in milliseconds. It is 0 if
@@ -702,8 +712,8 @@ export interface ShardStatus {
 
 /**
  * What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really
- * take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds
- * old.
+ * take, as `du` does. The figures for the log, the snapshots, the search index and the reserved space can be 10
+ * seconds old.
  */
 export interface DiskUsage {
   /** The large payloads, checkpoints and results of unfinished jobs. */
@@ -723,14 +733,14 @@ export interface DiskUsage {
 }
 
 /**
- * A server flag whose value differs between the nodes of a cluster, or a retention flag that no node has any
- * more, and whose last value therefore still applies.
+ * A server flag whose value differs between a cluster's nodes. It can also be a retention flag that has been
+ * removed from every node, in which case its last value still applies.
  */
 export interface SettingDifference {
   /** The name of the flag without its leading dashes, such as `retention-dead`. */
   flag: string;
   /**
-   * Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its
+   * Each node's value, such as `30d` or `not set`, keyed by node name. A node that is down is listed with its
    * last known value. A long value is shortened, and ends with a hash of the whole value.
    */
   values: Record<string, string>;
@@ -1054,9 +1064,10 @@ export interface AuditEntry {
   /** The note in which the caller explained the change, if any, truncated to 1,024 characters. */
   note: string;
   /**
-   * What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
-   * reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its
-   * job. For a bulk action, it has the action, the filter and the number of jobs.
+   * The decision, if the request was an approval, a rejection or a revision, for example `approved
+   * hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
+   * because that text is erased with its job. For a bulk action, this field has the action, the filter and the
+   * number of jobs.
    */
   decision: string;
 }
@@ -1154,13 +1165,13 @@ export interface JobFilter {
   /** Matches jobs that use the limit with this name. */
   limitName?: string;
   /**
-   * Matches jobs that use this key of the limit `limitName`, or of any limit if you do not name one. An empty
+   * Matches jobs that use this key of the limit `limitName`, or of any limit if you omit `limitName`. An empty
    * key matches jobs that use the limit without a key.
    */
   limitKey?: string;
   /**
-   * Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`. That is
-   * the hold to which an approval or rejection applies by default. The list can have at most 100 items.
+   * Matches held jobs whose first listed hold has one of these kinds, such as `question`, `policy` or `budget`.
+   * That is the hold to which an approval or rejection applies by default. The list can have at most 100 items.
    */
   holdKind?: readonly HoldKind[];
   /** If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs. */
@@ -1263,8 +1274,8 @@ export interface BatchInfo {
   /** The queue for the callback job. It is empty if the batch has no callback. */
   callbackQueue: string;
   /**
-   * The payload of the callback job. Once the batch has completed, only that job has the payload, so that
-   * deleting the job erases it.
+   * The payload of the callback job. Once the batch has completed, only the callback job stores the payload, so
+   * deleting that job erases it.
    */
   callbackPayload: unknown;
   /** The JSON text of `callbackPayload`, which keeps every digit of large integers. It is empty if there is no value. */
@@ -1344,7 +1355,7 @@ export interface Dependency {
  */
 export interface Children {
   /**
-   * The number of children, including deleted ones. All counts return to 0 when the server's retention has
+   * The number of children, including deleted ones. All counts reset to 0 when the server's retention period has
    * passed since the last child finished.
    */
   total: number;
@@ -1427,7 +1438,7 @@ export interface FoundJob {
   agent: AgentPosition | undefined;
   /** The job's limits, group and sequence, if it has any. */
   flow: Flow | undefined;
-  /** Why the job is held, newest first, except that a question comes last. It is empty unless the job is held. */
+  /** The job's holds, newest first, except that a question comes last. It is empty unless the job is held. */
   holds: HoldInfo[];
   /** True if the job is suspended until a step finishes. Its state is then `scheduled` or `held`. */
   suspended: boolean;
@@ -1463,8 +1474,8 @@ export interface AgentPosition {
  */
 export interface Flow {
   /**
-   * The limits that the job must fit into before it starts. A job can use up to 4 limits, and each limit only
-   * once. Create the limits with `limits.put` first.
+   * The limits that must have free capacity before the job starts. A job can use up to 4 limits, and each limit
+   * only once. Create the limits with `limits.put` first.
    */
   limits: LimitUse[];
   /**
@@ -1484,7 +1495,7 @@ export interface LimitUse {
   /** The name of the limit. */
   name: string;
   /**
-   * The key that the job counts against, such as a customer's ID. Every key has the limit's whole capacity. Omit
+   * The key that the job counts against, such as a customer's ID. The limit applies to each key separately. Omit
    * the key for a limit that all jobs share.
    */
   key: string;
@@ -1493,8 +1504,8 @@ export interface LimitUse {
 }
 
 /**
- * Runs the jobs of a queue that have the same key one at a time, in the order in which they were enqueued. The
- * first job stays first while it is scheduled, retrying or held.
+ * Runs the jobs of a queue that have the same key one at a time, in the order in which they were enqueued. Later
+ * jobs wait even while the first job is scheduled, retrying or held.
  */
 export interface Sequence {
   /** The key that identifies the sequence within its queue, such as an invoice's ID. */
@@ -1512,7 +1523,7 @@ export interface Sequence {
    */
   size: number;
   /**
-   * Holds the job when it has failed for good, so that later jobs wait until you approve, reject, cancel or
+   * Holds the job when it has failed permanently, so that later jobs wait until you approve, reject, cancel or
    * delete it. By default, the job becomes dead and the sequence continues.
    */
   holdOnFailure: boolean;
@@ -1521,8 +1532,9 @@ export interface Sequence {
 /** One reason why a job may not run. A job can have several holds, and runs when all of them have ended. */
 export interface HoldInfo {
   /**
-   * The hold's ID, which starts with `hold_`. Pass it with your decision. A hold never changes: if the job is
-   * revised, runs again after it has finished, or asks another question, it gets a hold with a new ID.
+   * The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never changes:
+   * if the job is revised, runs again after it has finished, or asks another question, the job gets a hold with
+   * a new ID.
    */
   id: string;
   /** What has put the job on hold. */
@@ -1687,8 +1699,8 @@ export interface BulkGroup {
   /** The number of jobs in the group. */
   count: number;
   /**
-   * The kind of the jobs' first hold, which an approval or rejection would decide. It is empty unless they are
-   * held.
+   * The kind of the first hold that these jobs list. An approval or rejection would apply to that hold. The
+   * field is empty unless the jobs are held.
    */
   holdKind: string;
   /** True if the jobs are suspended until a step finishes. */
@@ -1730,7 +1742,7 @@ export interface BulkTask {
    * possible.
    */
   spreadMs: number;
-  /** True if a `cancel` action stops jobs with steps at once. */
+  /** True if a `cancel` action immediately stops jobs that have steps. */
   force: boolean;
 }
 
@@ -1741,7 +1753,8 @@ export interface BulkItemOutcome {
   /**
    * `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
    * `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps
-   * and has completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
+   * and has completed, rolled back, or compensated for a failure or cancellation. Retry such a job individually
+   * with `from_step` or `from_start`.
    */
   outcome: string;
 }
@@ -1808,7 +1821,7 @@ export interface JobEvent {
   workerId: string;
 }
 
-/** A limit with its current usage. Each key has the whole capacity. */
+/** A limit with its current usage. The limit applies to each key separately. */
 export interface LimitInfo {
   /** The name of the limit. */
   name: string;
@@ -1842,7 +1855,7 @@ export interface LimitInfo {
   starts: number;
   /** True if `burst` was set explicitly, and false if it was computed from `rate`. */
   burstIsSet: boolean;
-  /** The patterns of the queues in which the limit applies to every job. */
+  /** Queue name patterns. The limit applies to every job in a matching queue. */
   patterns: string[];
 }
 
@@ -1892,7 +1905,7 @@ export interface LimitHolder {
   cost: number;
 }
 
-/** The values in which a key differs from its limit. The key takes all other values from the limit. */
+/** The values that one key overrides. The key takes all other values from the limit. */
 export interface LimitOverride {
   /** The key's concurrency limit in units, or 0 for no concurrency limit. */
   concurrency: number | undefined;
@@ -2159,8 +2172,8 @@ export interface ScheduleInfo {
   runs: number;
   /**
    * The number of runs that were skipped. A run is skipped if the previous job is unfinished, another job holds
-   * the unique key, the job cannot join its batch, or the schedule is paused or retimed while the run is
-   * waiting.
+   * the unique key, the job cannot join its batch, or the schedule is paused or its timing changes while the run
+   * is waiting.
    */
   skipped: number;
   /** The number of runs that created no job because the server was down. At most 200 are counted per outage. */
@@ -2218,7 +2231,7 @@ export interface GroupInfo {
   unfinished: number;
 }
 
-/** How many jobs the workers of some queues could be running now. */
+/** How many jobs from the requested queues could be running now. */
 export interface Demand {
   /** The number of jobs that are running. */
   active: number;
@@ -2328,11 +2341,11 @@ export interface Artifact {
   url: string;
 }
 
-/** The batch that a job belongs to, or whose callback it is. */
+/** The batch that contains a job, or that enqueued it as a callback. */
 export interface JobBatch {
   /** The ID of the batch. */
   id: string;
-  /** How the batch's jobs ended. Only the batch's callback has this field. */
+  /** How the batch's jobs ended. This field is set only for the batch's callback job. */
   counts: BatchCounts | undefined;
 }
 
@@ -2438,7 +2451,7 @@ export interface JobInfo<Result = unknown> {
   errors: JobError[];
   /** The limits, current iteration and cost of an agent job. This field is not set for other jobs. */
   agent: AgentPosition | undefined;
-  /** The reason of the job's first hold. It is empty unless the job is held. */
+  /** The reason for the first hold in `holds`. It is empty unless the job is held. */
   holdReason: string;
   /** The fencing token of the current lease, or 0 if the job is not leased. */
   fence: number;
@@ -2489,15 +2502,15 @@ export interface JobInfo<Result = unknown> {
   /** True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker. */
   suspended: boolean;
   /**
-   * Why the job is held, newest first, except that a question comes last. A finished job lists the holds that
-   * still need a decision, which hold it again if it is retried.
+   * The job's holds, newest first, except that a question comes last. A finished job lists the holds that still
+   * need a decision. They apply again if you retry the job.
    */
   holds: HoldInfo[];
   /** True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps. */
   cancelling: boolean;
   /** The job's idempotency key, if it has one. */
   idempotencyKey: string;
-  /** The batch whose callback this job is, with its counters. */
+  /** If the job is a batch's callback, that batch and its job counts. */
   callbackOf: JobBatch | undefined;
 }
 
@@ -2593,7 +2606,7 @@ export interface PreviewRetryOptions extends CallOptions {
 
 /** The options of `client.waitingSteps`. */
 export interface ListWaitingStepsOptions extends CallOptions {
-  /** Lists only the steps of this queue. By default, you get those of all queues. */
+  /** Lists only the steps of this queue. By default, you get the steps of all queues. */
   queue?: string;
   /** The maximum number of steps to return, from 1 to 1,000. The default is 100. */
   limit?: number;
@@ -2630,8 +2643,8 @@ export interface SetThrottleOptions extends ChangeOptions {
 /** The options of `client.pauseQueues`. */
 export interface PauseQueuesOptions extends ChangeOptions {
   /**
-   * An explanation of why you are pausing the queues. It appears in the audit log and in the explanations of
-   * their jobs. The maximum length is 256 characters.
+   * An explanation of why you are pausing the queues. It appears in the audit log and in the explanation of why
+   * a job is not running. The maximum length is 256 characters.
    */
   note?: string;
 }
@@ -2659,36 +2672,38 @@ export interface DestroyQueuesOptions extends ChangeOptions {
 export interface RetryJobOptions extends ChangeOptions {
   /**
    * Runs a finished job again from this step, by removing the step's record and the records of all steps that
-   * followed it. Their functions get new idempotency keys as with `fromStart`. You need `force` if the retry
-   * keeps work that the removed steps may have undone. By default, a job continues after its completed steps,
-   * and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
+   * followed it. The removed steps get new idempotency keys by the same rule as with `fromStart`. You need
+   * `force` if the retry keeps work that the removed steps may have undone. By default, a job continues after
+   * its completed steps. That default fails with `WRONG_STATE` if a job with steps has completed, rolled back,
+   * or compensated for a failure or cancellation.
    */
   fromStep?: string;
   /**
-   * Runs a finished job again from the beginning, by removing all of its steps. A function gets a new
-   * idempotency key if it has completed, or if the handler went on with further steps after its failure or
-   * cancellation.
+   * Runs a finished job again from the beginning, by removing all of its steps. A step gets a new idempotency
+   * key if its function has completed, or if the handler ran further steps after the function failed or was
+   * cancelled.
    */
   fromStart?: boolean;
   /**
-   * Keeps the records of all steps that you do not name. With `fromStep`, only that step runs again, and not
-   * those that followed it. Without it, the job continues after its recorded steps even if it has completed or
-   * compensated. If the named step is a call that has not completed, it continues its child instead of starting
-   * a new one. You need the permission `jobs:approve`, because the records that are kept can contradict the new
-   * result.
+   * Keeps the records of all steps that you do not name. With `fromStep`, only that step runs again, and later
+   * steps do not. Without `fromStep`, the job continues after its recorded steps even if it has completed, or
+   * has compensated for a failure or cancellation. If the named step called a child job and has not completed,
+   * it resumes that child instead of starting a new child. You need the permission `jobs:approve`, because the
+   * records that are kept can contradict the new result.
    */
   keepSteps?: boolean;
   /**
    * Lets the retry go ahead although some of the job's work may not have been undone. With `fromStart` or
-   * `fromStep`, that work is repeated, which can charge a card whose refund has failed. By itself, it continues
-   * a rollback without the children that have not undone their steps, and skips the undos of their calls. Set it
-   * only if nothing is left to undo, or if you have undone it in another way. With `fromStep`, it also confirms
-   * that none of the kept steps was undone. You need the permission `jobs:approve`.
+   * `fromStep`, that work is repeated. For example, a card whose refund failed can be charged again. Without
+   * those options, `force` continues a rollback although some child jobs have not undone their steps. It skips
+   * the undos of the steps that called those children. Set `force` only if nothing is left to undo, or if you
+   * have undone it in another way. With `fromStep`, it also confirms that none of the kept steps was undone. You
+   * need the permission `jobs:approve`.
    */
   force?: boolean;
   /**
    * Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
-   * `scheduled` keeps a second click on "Send now" from repeating a job that has just completed. If you list
+   * `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
    * `active`, a running job is taken from its worker, and can start again before its handler has stopped. The
    * list can have at most 16 items.
    */
@@ -2703,8 +2718,8 @@ export interface CancelJobOptions extends ChangeOptions {
    */
   note?: string;
   /**
-   * Stops a job with steps and its children at once. By default its handler receives the cancellation first, so
-   * that it can undo its steps.
+   * Immediately stops a job that has steps, along with its children. By default its handler receives the
+   * cancellation first, so that it can undo its steps.
    */
   force?: boolean;
 }
@@ -2810,7 +2825,10 @@ export interface ListGroupsOptions extends CallOptions {
 
 /** The options of `client.demand`. */
 export interface DemandOptions extends CallOptions {
-  /** The most jobs with limits or a group that `runnable` counts, up to 10,000. The default is 1,000. */
+  /**
+   * Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The default is
+   * 1,000.
+   */
   max?: number;
 }
 
@@ -2832,9 +2850,9 @@ export interface SetRetentionOptions extends ChangeOptions {
    */
   cancelledMs?: number;
   /**
-   * The most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest finished jobs are
-   * deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit. The largest allowed value is
-   * 9,007,199,254,740,991.
+   * The most disk space that the queue's finished jobs may use, in bytes. Above this limit, the oldest finished
+   * jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit. The largest allowed
+   * value is 9,007,199,254,740,991.
    */
   maxBytes?: number;
 }
@@ -2953,8 +2971,8 @@ export interface AuditFilter extends CallOptions {
 export interface NamespaceOptions extends ChangeOptions {
   /**
    * The number of the shard that will store the namespace, starting at 0. The default is the shard with the
-   * fewest namespaces. A namespace can never change shards, so the request fails if the name was already placed
-   * in a different shard, for example by an earlier API key or job.
+   * fewest namespaces. A namespace can never change shards, so the request fails if the name is already assigned
+   * to a different shard, for example by an earlier API key or job.
    */
   shard?: number;
   /**
@@ -3124,9 +3142,9 @@ export interface LimitOptions extends ChangeOptions {
    */
   burst?: number;
   /**
-   * The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes
-   * jobs that are already waiting or running, and queues that are created later. A job that does not name the
-   * limit uses one unit of the empty key. To create or change a limit with patterns, you also need the
+   * Applies the limit to every job in the queues that match these patterns, such as `thumbnails.*`. This
+   * includes jobs that are already waiting or running, and queues that are created later. A job that does not
+   * name the limit uses one unit of the empty key. To create or change a limit with patterns, you also need the
    * permission `queues:configure`. The list can have at most 25 items.
    */
   patterns?: readonly string[];

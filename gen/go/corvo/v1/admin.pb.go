@@ -373,7 +373,7 @@ type ImportJobsRequest struct {
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	// The namespace to import the jobs into. The default is the namespace named in the JSON document.
 	Namespace string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Imports only the jobs that were in one of these states, and keeps the times of scheduled jobs. If you omit this
+	// Imports only the jobs that were in one of these states, and keeps the run times of scheduled jobs. If you omit this
 	// field, every job is enqueued to run immediately, including jobs that had already finished.
 	State []string `protobuf:"bytes,3,rep,name=state,proto3" json:"state,omitempty"`
 	// Checks the jobs without importing them.
@@ -518,8 +518,8 @@ func (x *ImportJobsResponse) GetWarnings() []string {
 type PurgeJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example `24h`. Use `0s`
-	// to delete all finished jobs. The age applies whatever a queue's own retention is. By default, only jobs whose
-	// retention has expired are deleted.
+	// to delete all finished jobs. This age overrides each queue's own retention. By default, only jobs whose retention
+	// has expired are deleted.
 	OlderThan string `protobuf:"bytes,1,opt,name=older_than,json=olderThan,proto3" json:"older_than,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or else the numbers
 	// of jobs that it would delete because of their age.

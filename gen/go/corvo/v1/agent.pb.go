@@ -401,7 +401,7 @@ type ReplayJobResponse struct {
 	// The position in the replicated log at which the request was executed. Pass it as `min_index` to make a later read
 	// reflect this write.
 	LogIndex uint64 `protobuf:"varint,100,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	// The ID of the job, if the request identified it by a key.
+	// The ID of the original job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

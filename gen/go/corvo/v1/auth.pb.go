@@ -831,9 +831,9 @@ type DeleteApiKeyRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The hash of the key to revoke, or the secret key itself.
 	KeyHash string `protobuf:"bytes,1,opt,name=key_hash,json=keyHash,proto3" json:"key_hash,omitempty"`
-	// A safety check for clients that looked up the key's hash by its name. If you pass the name here, `key_hash` must be
-	// a hash. The request then fails if the key has been renamed, or if the name is itself the secret of another key that
-	// you can see.
+	// The key's name, as a safety check if you used that name to look up the hash. If you set this field, `key_hash` must
+	// be a hash. The request then fails if the key has been renamed, or if the name is itself the secret of another key
+	// that you can see.
 	ByName string `protobuf:"bytes,101,opt,name=by_name,json=byName,proto3" json:"by_name,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -2342,9 +2342,10 @@ type AuditLog struct {
 	Subject string `protobuf:"bytes,10,opt,name=subject,proto3" json:"subject,omitempty"`
 	// The note in which the caller explained the change, if any, truncated to 1,024 characters.
 	Note string `protobuf:"bytes,11,opt,name=note,proto3" json:"note,omitempty"`
-	// What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
-	// reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its job.
-	// For a bulk action, it has the action, the filter and the number of jobs.
+	// The decision, if the request was an approval, a rejection or a revision, for example
+	// `approved hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
+	// because that text is erased with its job. For a bulk action, this field has the action, the filter and the number
+	// of jobs.
 	Decision      string `protobuf:"bytes,120,opt,name=decision,proto3" json:"decision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -488,8 +488,8 @@ type Batch struct {
 	Deleted int64 `protobuf:"varint,8,opt,name=deleted,proto3" json:"deleted,omitempty"`
 	// The queue for the callback job. It is empty if the batch has no callback.
 	CallbackQueue string `protobuf:"bytes,9,opt,name=callback_queue,json=callbackQueue,proto3" json:"callback_queue,omitempty"`
-	// The payload of the callback job. Once the batch has completed, only that job has the payload, so that deleting the
-	// job erases it.
+	// The payload of the callback job. Once the batch has completed, only the callback job stores the payload, so
+	// deleting that job erases it.
 	CallbackPayloadJson string `protobuf:"bytes,10,opt,name=callback_payload_json,json=callbackPayloadJson,proto3" json:"callback_payload_json,omitempty"`
 	// The ID of the callback job, once it has been enqueued.
 	CallbackJobId string `protobuf:"bytes,11,opt,name=callback_job_id,json=callbackJobId,proto3" json:"callback_job_id,omitempty"`
@@ -1385,7 +1385,7 @@ func (x *GetChildrenRequest) GetMinIndex() uint64 {
 // `deleted`. The counts cover all queues, so they are 0 if your API key is limited to certain queues.
 type GetChildrenResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of children, including deleted ones. All counts return to 0 when the server's retention has passed
+	// The number of children, including deleted ones. All counts reset to 0 when the server's retention period has passed
 	// since the last child finished.
 	Total int64 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
 	// The number of children that have not finished.

@@ -319,7 +319,8 @@ type SetBudgetRequest struct {
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
-	// and names a queue such as `acme::mail`, the budget belongs to the server, so that namespace cannot change it.
+	// and names a queue such as `acme::mail`, the budget belongs to the server, and the namespace `acme` cannot change
+	// it.
 	Namespace string `protobuf:"bytes,112,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Selects the global or tag budget that all namespaces share. Only an admin of the `default` namespace can do this,
 	// and only on a server with one shard.
@@ -496,7 +497,8 @@ type DeleteBudgetRequest struct {
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
-	// and names a queue such as `acme::mail`, the budget belongs to the server, so that namespace cannot change it.
+	// and names a queue such as `acme::mail`, the budget belongs to the server, and the namespace `acme` cannot change
+	// it.
 	Namespace string `protobuf:"bytes,112,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Selects the global or tag budget that all namespaces share. Only an admin of the `default` namespace can do this,
 	// and only on a server with one shard.

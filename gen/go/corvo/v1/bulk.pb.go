@@ -30,11 +30,12 @@ const (
 type BulkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-	// `reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were selected or
-	// previewed. They never answer a question or grant a reservation.
+	// `reject`. The actions `approve` and `reject` apply to the first hold that each job lists, and skip jobs that were
+	// held again after they were selected or previewed. They never answer a step's question or grant a budget
+	// reservation.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
-	// The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored. An empty list cannot be
-	// combined with them.
+	// The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored. You cannot combine an empty
+	// list with either of those fields.
 	JobIds []string `protobuf:"bytes,2,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
 	// are rejected. To select every job, set `attempt_min` to 0.
@@ -60,8 +61,8 @@ type BulkRequest struct {
 	SpreadMs int64 `protobuf:"varint,103,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
 	// An explanation of why you are taking the action. Its first 256 bytes appear as the reason in each job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
-	// Makes the `cancel` action stop jobs with steps and their children at once. By default their handlers receive the
-	// cancellation first, so that they can undo their steps.
+	// Makes the `cancel` action immediately stop jobs that have steps, along with their children. By default their
+	// handlers receive the cancellation first, so that they can undo their steps.
 	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original counts or task, and no job is changed twice. If the action was interrupted, it continues with the
@@ -526,7 +527,8 @@ type BulkGroup struct {
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	// The number of jobs in the group.
 	Count int64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
-	// The kind of the jobs' first hold, which an approval or rejection would decide. It is empty unless they are held.
+	// The kind of the first hold that these jobs list. An approval or rejection would apply to that hold. The field is
+	// empty unless the jobs are held.
 	HoldKind string `protobuf:"bytes,4,opt,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	// True if the jobs are suspended until a step finishes.
 	Suspended     bool `protobuf:"varint,5,opt,name=suspended,proto3" json:"suspended,omitempty"`
@@ -748,7 +750,7 @@ type BulkTask struct {
 	Note string `protobuf:"bytes,104,opt,name=note,proto3" json:"note,omitempty"`
 	// The period over which the task spreads its work, in milliseconds. It is 0 if the task runs as fast as possible.
 	SpreadMs int64 `protobuf:"varint,105,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
-	// True if a `cancel` action stops jobs with steps at once.
+	// True if a `cancel` action immediately stops jobs that have steps.
 	Force         bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1168,7 +1170,8 @@ type BulkItemOutcome struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
 	// `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps and has
-	// completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
+	// completed, rolled back, or compensated for a failure or cancellation. Retry such a job individually with
+	// `from_step` or `from_start`.
 	Outcome       string `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -83,8 +83,8 @@ type GetClusterStatusResponse struct {
 	// The overall health, which is normally `healthy`. `degraded` means that everything works but a node is not
 	// responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader` means that the
 	// cluster has no leader. `copying` means that this node is copying data from the leader, and `starting` means that it
-	// is not ready yet. `frozen` means that all writes are rejected, because the server runs with `--inspect` or another
-	// server has restored its backup and taken its place.
+	// is not ready yet. `frozen` means that all writes are rejected, because the server runs with `--inspect` or has been
+	// replaced by a server that was restored from its backup.
 	Status string `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"`
 	// The name of the leader. It is empty if no leader is known.
 	LeaderId string `protobuf:"bytes,4,opt,name=leader_id,json=leaderId,proto3" json:"leader_id,omitempty"`
@@ -149,8 +149,8 @@ type GetClusterStatusResponse struct {
 	// What uses the space in this node's data directory, for all shards together. It is returned only if you have access
 	// to all queues in the `default` namespace.
 	DiskUsage *DiskUsage `protobuf:"bytes,31,opt,name=disk_usage,json=diskUsage,proto3" json:"disk_usage,omitempty"`
-	// The retention flags that are in effect. If the nodes have different flags, these are the values that keep the most
-	// jobs. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
+	// The retention flags that are in effect. If the nodes have different flags, the values that keep the most jobs
+	// apply. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
 	// queues together.
 	DefaultRetention *Retention `protobuf:"bytes,32,opt,name=default_retention,json=defaultRetention,proto3" json:"default_retention,omitempty"`
 	// The flags that should be equal on all nodes, but are not. They are returned only if you have access to all queues
@@ -430,14 +430,14 @@ func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// A server flag whose value differs between the nodes of a cluster, or a retention flag that no node has any more,
-// and whose last value therefore still applies.
+// A server flag whose value differs between a cluster's nodes. It can also be a retention flag that has been removed
+// from every node, in which case its last value still applies.
 type SettingDifference struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the flag without its leading dashes, such as `retention-dead`.
 	Flag string `protobuf:"bytes,1,opt,name=flag,proto3" json:"flag,omitempty"`
-	// Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its last known
-	// value. A long value is shortened, and ends with a hash of the whole value.
+	// Each node's value, such as `30d` or `not set`, keyed by node name. A node that is down is listed with its last
+	// known value. A long value is shortened, and ends with a hash of the whole value.
 	Values map[string]string `protobuf:"bytes,2,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The value that the whole cluster uses. It is empty if each node uses its own value.
 	Effective     string `protobuf:"bytes,3,opt,name=effective,proto3" json:"effective,omitempty"`
@@ -705,8 +705,8 @@ func (x *LeaderChange) GetGapMs() int64 {
 	return 0
 }
 
-// What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really take, as
-// `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds old.
+// What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really take,
+// as `du` does. The figures for the log, the snapshots, the search index and the reserved space can be 10 seconds old.
 type DiskUsage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The large payloads, checkpoints and results of unfinished jobs.
@@ -1028,8 +1028,8 @@ type ClusterNode struct {
 	EngineLevelMax uint32 `protobuf:"varint,19,opt,name=engine_level_max,json=engineLevelMax,proto3" json:"engine_level_max,omitempty"`
 	// True if the node is reachable, but is still starting or has not caught up with the leader.
 	Behind bool `protobuf:"varint,20,opt,name=behind,proto3" json:"behind,omitempty"`
-	// When the node's TLS certificate expires. If another certificate of its chain or all authorities in `--tls-client-ca`
-	// expire earlier, this is that time. It is not set if the node does not use TLS.
+	// When the node's TLS certificate expires. You get an earlier time if another certificate in the chain expires first,
+	// or if all certificate authorities in `--tls-client-ca` do. The field is not set if the node does not use TLS.
 	CertificateExpiresAt *timestamppb.Timestamp `protobuf:"bytes,31,opt,name=certificate_expires_at,json=certificateExpiresAt,proto3" json:"certificate_expires_at,omitempty"`
 	// True if an operator has drained the node, so that it leads only if no other node can.
 	Drained bool `protobuf:"varint,32,opt,name=drained,proto3" json:"drained,omitempty"`
@@ -1038,10 +1038,10 @@ type ClusterNode struct {
 	SyncP50Us int64 `protobuf:"varint,33,opt,name=sync_p50_us,json=syncP50Us,proto3" json:"sync_p50_us,omitempty"`
 	// How many bytes of the leader's data the node has received, while it is copying that data.
 	CopiedBytes uint64 `protobuf:"varint,34,opt,name=copied_bytes,json=copiedBytes,proto3" json:"copied_bytes,omitempty"`
-	// The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving one.
+	// The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving a copy.
 	CopyTotalBytes uint64 `protobuf:"varint,35,opt,name=copy_total_bytes,json=copyTotalBytes,proto3" json:"copy_total_bytes,omitempty"`
-	// What the node has found in its archive, which holds finished jobs and large payloads. Only admins of the whole server
-	// see it.
+	// The result of the node's check for damage in its archive, which holds finished jobs and large payloads. Only admins
+	// of the whole server see it.
 	Archive *ArchiveStatus `protobuf:"bytes,21,opt,name=archive,proto3" json:"archive,omitempty"`
 	// When the node expects its disk to be full. It is not set during a new node's first five minutes, and only admins of
 	// the whole server see it.
@@ -1282,7 +1282,8 @@ func (x *ClusterNode) GetContinuousBackup() *ContinuousBackupStatus {
 // The state of one node's continuous backup. Each node uploads the shards that it leads.
 type ContinuousBackupStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The number of the timeline that the cluster writes. It is 0 until the node has reached the bucket.
+	// The number of the timeline (a separate backup history in the bucket) that the cluster writes to. It is 0 until the
+	// node has reached the bucket.
 	Timeline uint32 `protobuf:"varint,1,opt,name=timeline,proto3" json:"timeline,omitempty"`
 	// The age of the oldest change that cannot be restored from the bucket yet, in milliseconds. It is 0 if everything
 	// has been uploaded, or if the node leads no shard.
@@ -1414,16 +1415,17 @@ func (x *DiskForecast) GetCause() string {
 // between several records, they count as one record.
 type ArchiveStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The damaged records that the node has not repaired yet, for example because another node is down.
+	// The number of damaged records that the node has not repaired yet, for example because another node is down.
 	DamagedRecords uint32 `protobuf:"varint,1,opt,name=damaged_records,json=damagedRecords,proto3" json:"damaged_records,omitempty"`
-	// The damaged records of which no node has an intact copy.
+	// The number of damaged records that have no intact copy on any node.
 	LostRecords uint32 `protobuf:"varint,2,opt,name=lost_records,json=lostRecords,proto3" json:"lost_records,omitempty"`
-	// Up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its ID has zeros in that
-	// place. You can use such an ID to delete the job.
+	// Up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its ID has zeros in
+	// place of that time. You can use such an ID to delete the job.
 	LostJobIds []string `protobuf:"bytes,3,rep,name=lost_job_ids,json=lostJobIds,proto3" json:"lost_job_ids,omitempty"`
-	// The records that the node has repaired since it started.
+	// The number of records that the node has repaired since it started.
 	RepairedRecords uint32 `protobuf:"varint,4,opt,name=repaired_records,json=repairedRecords,proto3" json:"repaired_records,omitempty"`
-	// When the node last finished reading its whole archive. It is absent until the first check after a start has ended.
+	// When the node last finished reading its whole archive. After the node starts, it is not set until the first check
+	// has finished.
 	CheckedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=checked_at,json=checkedAt,proto3" json:"checked_at,omitempty"`
 	// Why a repair or the latest check has not succeeded.
 	Problem       string `protobuf:"bytes,6,opt,name=problem,proto3" json:"problem,omitempty"`

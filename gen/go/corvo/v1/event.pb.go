@@ -40,7 +40,8 @@ const (
 	EventType_EVENT_TYPE_COMPLETED EventType = 3
 	// An attempt failed. A `retrying` or `dead` event follows.
 	EventType_EVENT_TYPE_FAILED EventType = 4
-	// Someone retried a job manually, or a retried parent has continued its child. Such a child keeps its delay.
+	// Someone retried a job manually, or a child job resumed because its parent was retried. Such a child keeps its
+	// delay.
 	EventType_EVENT_TYPE_RETRIED EventType = 5
 	// A job was cancelled.
 	EventType_EVENT_TYPE_CANCELLED EventType = 6
@@ -107,7 +108,8 @@ const (
 	EventType_EVENT_TYPE_RESUMED EventType = 36
 	// A job was sent a signal.
 	EventType_EVENT_TYPE_SIGNALLED EventType = 37
-	// A job with steps was asked to cancel. It finishes once its handler has had the chance to undo those steps.
+	// Cancellation was requested for a job that has steps. The job finishes once its handler has had the chance to undo
+	// those steps.
 	EventType_EVENT_TYPE_CANCELLING EventType = 38
 	// A deleted job was brought back from a backup. It can be in any state except `active`.
 	EventType_EVENT_TYPE_UNDELETED EventType = 39

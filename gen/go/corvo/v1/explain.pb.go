@@ -80,9 +80,9 @@ const (
 	// All workers for the job's queue are running as many jobs as they can. `limit` is their total capacity, `current` is
 	// how much of it is in use, and `workers` lists some of them. `ListQueues` omits these details.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WORKERS_BUSY ExplainReasonCode = 21
-	// A key of one of the job's limits is closed. `name` is the limit, `key` is the key, and `detail` is the key's state.
-	// `limit` is the capacity and `current` is how much of it is in use. `job_ids` and `workers` list some of the jobs
-	// that are using it, and `until` says when the key opens, if that is known.
+	// One of the job's limits is not letting jobs with this key start. `name` is the limit, `key` is the key, and
+	// `detail` is the key's state. `limit` is the capacity and `current` is how much of it is in use. `job_ids` and
+	// `workers` list some of the jobs that are using it, and `until` says when jobs can start again, if known.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_LIMIT ExplainReasonCode = 22
 	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first job,
 	// and `name` is that job's state, or `suspended` if it is waiting for a step.
@@ -91,12 +91,13 @@ const (
 	// is its deadline, and `job_ids` lists unfinished child jobs.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WAITS_FOR_STEP ExplainReasonCode = 24
 	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first jobs of
-	// the cycle. Corvo prevents such cycles, except among thousands of linked jobs.
+	// the cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_DEADLOCK ExplainReasonCode = 25
-	// The job is waiting for the signal given in `key`, but the step given in `name` has taken such a signal, or will take
-	// the next one. `at` says when it took the signal.
+	// The job is waiting for the signal given in `key`, but another step, given in `name`, has consumed that signal or is
+	// first in line for it. `at` says when that step consumed the signal.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_SIGNAL_TAKEN ExplainReasonCode = 26
-	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons say what it is waiting for.
+	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons in the response say
+	// what the job is waiting for.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_CANCELLING ExplainReasonCode = 27
 )
 
@@ -345,16 +346,16 @@ func (x *ExplainReason) GetKey() string {
 	return ""
 }
 
-// The job at the end of a chain of waits, and why that job has not finished.
+// The job that ultimately blocks the explained job, and why it has not finished.
 type RootCause struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The ID of that job.
+	// The ID of the blocking job.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// The queue that it belongs to.
+	// The blocking job's queue.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
-	// Its most important reason, with a remedy if there is one.
+	// The main reason why the blocking job has not finished, with a remedy if there is one.
 	Reason *ExplainReason `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next.
+	// The IDs of the first 10 jobs between the explained job and the blocking job, each of which waits for the next.
 	ViaJobIds     []string `protobuf:"bytes,4,rep,name=via_job_ids,json=viaJobIds,proto3" json:"via_job_ids,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -498,8 +499,9 @@ type ExplainJobResponse struct {
 	// When the job should start if the queue keeps its current pace and nothing else blocks the job. It is not set if no
 	// estimate is possible.
 	EstimatedStartAt *timestamppb.Timestamp `protobuf:"bytes,9,opt,name=estimated_start_at,json=estimatedStartAt,proto3" json:"estimated_start_at,omitempty"`
-	// Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of several such
-	// jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot access that job's queue.
+	// The job that ultimately blocks this job, if this job waits for a child, a dependency or an earlier job of its
+	// sequence. If several jobs block it, Corvo prefers one that needs someone to act. The field is not set in a
+	// deadlock, or if you cannot access the blocking job's queue.
 	RootCause *RootCause `protobuf:"bytes,170,opt,name=root_cause,json=rootCause,proto3" json:"root_cause,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`

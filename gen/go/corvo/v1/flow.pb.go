@@ -39,7 +39,7 @@ const (
 	SequenceMode_SEQUENCE_MODE_REPLACE SequenceMode = 2
 	// The payload must be a JSON array. If the latest job has never been leased, held or moved and has room, the items
 	// are appended to its payload and no job is created. A job becomes due when its delay has passed, or as soon as it is
-	// full, which means that it has `size` items or that the next items would take it beyond 256 KiB.
+	// full. A job is full when it has `size` items, or when the next items would take it beyond 256 KiB.
 	SequenceMode_SEQUENCE_MODE_COLLECT SequenceMode = 3
 	// The latest job is cancelled, even if it is running, and the new job is appended.
 	SequenceMode_SEQUENCE_MODE_CANCEL SequenceMode = 4
@@ -95,8 +95,8 @@ func (SequenceMode) EnumDescriptor() ([]byte, []int) {
 // attempt.
 type Flow struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The limits that the job must fit into before it starts. A job can use up to 4 limits, and each limit only once.
-	// Create the limits with `PutLimit` first.
+	// The limits that must have free capacity before the job starts. A job can use up to 4 limits, and each limit only
+	// once. Create the limits with `PutLimit` first.
 	Limits []*LimitUse `protobuf:"bytes,1,rep,name=limits,proto3" json:"limits,omitempty"`
 	// The group that the job belongs to, such as a customer's ID. The groups of a queue share its workers fairly, so one
 	// group's backlog does not delay the other groups.
@@ -164,7 +164,7 @@ type LimitUse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the limit.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The key that the job counts against, such as a customer's ID. Every key has the limit's whole capacity. Omit the
+	// The key that the job counts against, such as a customer's ID. The limit applies to each key separately. Omit the
 	// key for a limit that all jobs share.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// How many units of the limit the job uses, from 1 to 1,000,000,000. The default is 1.
@@ -224,8 +224,8 @@ func (x *LimitUse) GetCost() uint32 {
 	return 0
 }
 
-// Runs the jobs of a queue that have the same key one at a time, in the order in which they were enqueued. The first
-// job stays first while it is scheduled, retrying or held.
+// Runs the jobs of a queue that have the same key one at a time, in the order in which they were enqueued. Later jobs
+// wait even while the first job is scheduled, retrying or held.
 type Sequence struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The key that identifies the sequence within its queue, such as an invoice's ID.
@@ -237,8 +237,8 @@ type Sequence struct {
 	MaxDelayMs int64 `protobuf:"varint,3,opt,name=max_delay_ms,json=maxDelayMs,proto3" json:"max_delay_ms,omitempty"`
 	// The most items that one job collects, from 2 to 1,000. The mode `collect` requires it, and other modes reject it.
 	Size uint32 `protobuf:"varint,4,opt,name=size,proto3" json:"size,omitempty"`
-	// Holds the job when it has failed for good, so that later jobs wait until you approve, reject, cancel or delete it.
-	// By default, the job becomes dead and the sequence continues.
+	// Holds the job when it has failed permanently, so that later jobs wait until you approve, reject, cancel or delete
+	// it. By default, the job becomes dead and the sequence continues.
 	HoldOnFailure bool `protobuf:"varint,5,opt,name=hold_on_failure,json=holdOnFailure,proto3" json:"hold_on_failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -315,9 +315,9 @@ type LimitReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of one of the job's limits.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The attempt's real cost, such as the tokens that a model used. The key's rate limit is corrected by the difference
-	// from the cost that was charged at the start. The real cost can be 0, and does not affect the concurrency limit.
-	// However high the cost is, it delays the key's next job by at most a day.
+	// The attempt's real cost, such as the tokens that a model used. Corvo adjusts the key's rate limit by the difference
+	// between this cost and the cost charged when the job started. The real cost can be 0, and does not affect the
+	// concurrency limit. However high the cost is, it delays the key's next job by at most a day.
 	Cost *uint32 `protobuf:"varint,2,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
 	// Pauses the key for all workers for this many milliseconds, up to a day. Use it when an API responds with status
 	// 429.

@@ -43,9 +43,9 @@ const (
 	HoldKind_HOLD_KIND_MAX_COST HoldKind = 5
 	// A budget is spent. The hold ends by itself when the budget has room again.
 	HoldKind_HOLD_KIND_BUDGET HoldKind = 6
-	// The job or one of its ancestors has cost more than one job may. The hold ends by itself if that limit is lifted.
+	// The job or one of its ancestors has exceeded a per-job cost limit. The hold ends by itself if that limit is lifted.
 	HoldKind_HOLD_KIND_JOB_BUDGET HoldKind = 7
-	// A step wants to reserve an amount that does not fit. The hold ends by itself when the amount fits.
+	// A step wants to reserve more money than is available. The hold ends by itself when enough is available.
 	HoldKind_HOLD_KIND_RESERVATION HoldKind = 8
 	// A schedule, chain or batch has added the job with a limit that does not exist.
 	HoldKind_HOLD_KIND_UNKNOWN_LIMIT HoldKind = 9
@@ -57,10 +57,11 @@ const (
 	HoldKind_HOLD_KIND_REJECTED HoldKind = 12
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKind_HOLD_KIND_IMPORTED HoldKind = 13
-	// The job was retried or revised in a way that needs a reviewer. It would repeat work under an earlier approval, or replace
-	// a child job although one of its descendants was held, rejected or moved, or has not undone its steps. A retry also gets
-	// this hold if it repeats a step and keeps the unfinished child of a later call, or continues a child whose work it may
-	// have undone. So does a job that starts again after a rollback, if it still has a signal or a checkpoint from before.
+	// The job was retried or revised in a way that needs a reviewer. There are five cases. The job would repeat work
+	// under an earlier approval. It would replace a child job, although a descendant was held, rejected or moved, or has
+	// not undone its steps. A retry would repeat a step but keep a later step's unfinished child job. A retry would
+	// resume a child job whose work the job may have undone. Or the job would start again with a signal or checkpoint
+	// from before its rollback.
 	HoldKind_HOLD_KIND_REPETITION HoldKind = 14
 	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
 	HoldKind_HOLD_KIND_UNDELETED HoldKind = 15
@@ -133,17 +134,17 @@ func (HoldKind) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_hold_proto_rawDescGZIP(), []int{0}
 }
 
-// Why `corvo undelete` has held a job. It determines how the hold ends.
+// Why `corvo undelete` has held a job. The cause determines how the hold ends.
 type UndeleteCause int32
 
 const (
 	// The hold is of another kind.
 	UndeleteCause_UNDELETE_CAUSE_UNSPECIFIED UndeleteCause = 0
-	// The backup does not show whether the job has run since.
+	// The job may have run after the backup was taken.
 	UndeleteCause_UNDELETE_CAUSE_OUTDATED UndeleteCause = 1
 	// The job was running when it was deleted.
 	UndeleteCause_UNDELETE_CAUSE_RUNNING UndeleteCause = 2
-	// The job's queue has lost its pause or its limits.
+	// The job's queue was paused or limited, and lost those settings when it was deleted.
 	UndeleteCause_UNDELETE_CAUSE_QUEUE_DELETED UndeleteCause = 3
 	// The job's parent no longer waits for it.
 	UndeleteCause_UNDELETE_CAUSE_ORPHANED UndeleteCause = 4
@@ -213,8 +214,8 @@ func (UndeleteCause) EnumDescriptor() ([]byte, []int) {
 // One reason why a job may not run. A job can have several holds, and runs when all of them have ended.
 type Hold struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The hold's ID, which starts with `hold_`. Pass it with your decision. A hold never changes: if the job is revised,
-	// runs again after it has finished, or asks another question, it gets a hold with a new ID.
+	// The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never changes: if the
+	// job is revised, runs again after it has finished, or asks another question, the job gets a hold with a new ID.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// What has put the job on hold.
 	Kind HoldKind `protobuf:"varint,2,opt,name=kind,proto3,enum=corvo.v1.HoldKind" json:"kind,omitempty"`

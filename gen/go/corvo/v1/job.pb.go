@@ -281,7 +281,7 @@ type Job struct {
 	Errors []*JobError `protobuf:"bytes,26,rep,name=errors,proto3" json:"errors,omitempty"`
 	// The limits, current iteration and cost of an agent job. This field is not set for other jobs.
 	Agent *AgentState `protobuf:"bytes,27,opt,name=agent,proto3" json:"agent,omitempty"`
-	// The reason of the job's first hold. It is empty unless the job is held.
+	// The reason for the first hold in `holds`. It is empty unless the job is held.
 	HoldReason string `protobuf:"bytes,28,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
 	// The fencing token of the current lease, or 0 if the job is not leased.
 	Fence uint64 `protobuf:"varint,29,opt,name=fence,proto3" json:"fence,omitempty"`
@@ -329,14 +329,14 @@ type Job struct {
 	ParentStep string `protobuf:"bytes,161,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
 	// True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker.
 	Suspended bool `protobuf:"varint,162,opt,name=suspended,proto3" json:"suspended,omitempty"`
-	// Why the job is held, newest first, except that a question comes last. A finished job lists the holds that still
-	// need a decision, which hold it again if it is retried.
+	// The job's holds, newest first, except that a question comes last. A finished job lists the holds that still need a
+	// decision. They apply again if you retry the job.
 	Holds []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
 	// True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps.
 	Cancelling bool `protobuf:"varint,164,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
 	// The job's idempotency key, if it has one.
 	IdempotencyKey string `protobuf:"bytes,170,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
-	// The batch whose callback this job is, with its counters.
+	// If the job is a batch's callback, that batch and its job counts.
 	CallbackOf    *JobBatch `protobuf:"bytes,171,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1069,27 +1069,29 @@ type RetryJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-	// it. Their functions get new idempotency keys as with `from_start`. You need `force` if the retry keeps work that the
-	// removed steps may have undone. By default, a job continues after its completed steps,
-	// and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
+	// it. The removed steps get new idempotency keys by the same rule as with `from_start`. You need `force` if the retry
+	// keeps work that the removed steps may have undone. By default, a job continues after its completed steps. That
+	// default fails with `WRONG_STATE` if a job with steps has completed, rolled back, or compensated for a failure or
+	// cancellation.
 	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
-	// Runs a finished job again from the beginning, by removing all of its steps. A function gets a new idempotency key
-	// if it has completed, or if the handler went on with further steps after its failure or cancellation.
+	// Runs a finished job again from the beginning, by removing all of its steps. A step gets a new idempotency key if
+	// its function has completed, or if the handler ran further steps after the function failed or was cancelled.
 	FromStart bool `protobuf:"varint,121,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
-	// Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and not those
-	// that followed it. Without it, the job continues after its recorded steps even if it has completed or compensated.
-	// If the named step is a call that has not completed, it continues its child instead of starting a new one.
-	// You need the permission `jobs:approve`, because the records that are kept can contradict the new result.
+	// Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and later steps
+	// do not. Without `from_step`, the job continues after its recorded steps even if it has completed, or has
+	// compensated for a failure or cancellation. If the named step called a child job and has not completed, it resumes
+	// that child instead of starting a new child. You need the permission `jobs:approve`, because the records that are
+	// kept can contradict the new result.
 	KeepSteps bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	// Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
-	// that work is repeated, which can charge a card whose refund has failed. By itself, it continues a rollback without the
-	// children that have not undone their steps, and skips the undos of their calls. Set it only if nothing is left to undo,
-	// or if you have undone it in another way. With `from_step`, it also confirms that none of the kept steps was undone.
-	// You need the permission `jobs:approve`.
+	// that work is repeated. For example, a card whose refund failed can be charged again. Without those options, `force`
+	// continues a rollback although some child jobs have not undone their steps. It skips the undos of the steps that
+	// called those children. Set `force` only if nothing is left to undo, or if you have undone it in another way. With
+	// `from_step`, it also confirms that none of the kept steps was undone. You need the permission `jobs:approve`.
 	Force bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
-	// Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example, `scheduled`
-	// keeps a second click on "Send now" from repeating a job that has just completed. If you list `active`, a running job is
-	// taken from its worker, and can start again before its handler has stopped.
+	// Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
+	// `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
+	// `active`, a running job is taken from its worker, and can start again before its handler has stopped.
 	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1186,7 +1188,7 @@ type RetryJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// This field is always `retried`.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// Why the job is held after the retry. It then runs only when that hold has ended, for example through `ApproveJob`.
+	// Why the job is held after the retry. The job runs only when that hold has ended, for example through `ApproveJob`.
 	// The field is empty if the job is not held.
 	HoldReason string `protobuf:"bytes,2,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
 	// The ID of the job, if the request identified it by a key.
@@ -1261,8 +1263,8 @@ type CancelJobRequest struct {
 	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
 	// the reason in the job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
-	// Stops a job with steps and its children at once. By default its handler receives the cancellation first, so that it
-	// can undo its steps.
+	// Immediately stops a job that has steps, along with its children. By default its handler receives the cancellation
+	// first, so that it can undo its steps.
 	Force         bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1336,8 +1338,9 @@ func (x *CancelJobRequest) GetForce() bool {
 // The result of `CancelJob`.
 type CancelJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is cancelled
-	// immediately all the same. A job with steps finishes once its handler has undone them.
+	// `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without steps is
+	// cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler has undone
+	// them.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// The ID of the job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
@@ -1615,7 +1618,7 @@ type ApproveJobResponse struct {
 	// The job's new state, which is usually `pending`. It is `scheduled` or `retrying` if the job was delayed before it
 	// was held and is not yet due, and `held` if the job has another hold.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// Describes the decision in the words of the audit log.
+	// The decision, as the audit log describes it.
 	Decision string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
 	// The ID of the job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
@@ -1706,9 +1709,9 @@ type RejectJobRequest struct {
 	FromStep string `protobuf:"bytes,126,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
 	// Runs the revised job again from the beginning, by removing all of its steps. It requires `revise`.
 	FromStart bool `protobuf:"varint,127,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
-	// Keeps the recorded steps, although they were computed from the old payload or checkpoint. If you replace either of
-	// those for a job with steps, you must set this field, `from_step` or `from_start`. The job then asks its questions
-	// again, whichever you choose. It requires `revise`.
+	// Keeps the recorded steps, although they were computed from the old payload or checkpoint. If you replace the
+	// payload or checkpoint of a job with steps, you must set this field, `from_step` or `from_start`. Whichever you
+	// choose, the job asks its questions again. This field requires `revise`.
 	KeepSteps     bool `protobuf:"varint,128,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1827,7 +1830,7 @@ type RejectJobResponse struct {
 	// The job's new state. It is `dead` unless you set `revise`, in which case it is `pending`, or `scheduled` or
 	// `retrying` if the job is not yet due.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// Describes the decision in the words of the audit log.
+	// The decision, as the audit log describes it.
 	Decision string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
 	// The ID of the job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`

@@ -34,7 +34,7 @@ const (
 	LimitKeyState_LIMIT_KEY_STATE_UNSPECIFIED LimitKeyState = 0
 	// Jobs can start.
 	LimitKeyState_LIMIT_KEY_STATE_OPEN LimitKeyState = 1
-	// The key has reached its concurrency limit, or is saving room for a job with a high cost.
+	// The key has reached its concurrency limit, or is reserving capacity for a job with a high cost.
 	LimitKeyState_LIMIT_KEY_STATE_FULL LimitKeyState = 2
 	// The key has reached its rate limit.
 	LimitKeyState_LIMIT_KEY_STATE_RATE_LIMITED LimitKeyState = 3
@@ -87,7 +87,7 @@ func (LimitKeyState) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_limit_proto_rawDescGZIP(), []int{0}
 }
 
-// A limit with its current usage. Each key has the whole capacity.
+// A limit with its current usage. The limit applies to each key separately.
 type Limit struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the limit.
@@ -117,7 +117,7 @@ type Limit struct {
 	Starts int64 `protobuf:"varint,12,opt,name=starts,proto3" json:"starts,omitempty"`
 	// True if `burst` was set explicitly, and false if it was computed from `rate`.
 	BurstIsSet bool `protobuf:"varint,13,opt,name=burst_is_set,json=burstIsSet,proto3" json:"burst_is_set,omitempty"`
-	// The patterns of the queues in which the limit applies to every job.
+	// Queue name patterns. The limit applies to every job in a matching queue.
 	Patterns      []string `protobuf:"bytes,14,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -397,7 +397,7 @@ func (x *LimitKey) GetOwn() *LimitOverride {
 	return nil
 }
 
-// The values in which a key differs from its limit. The key takes all other values from the limit.
+// The values that one key overrides. The key takes all other values from the limit.
 type LimitOverride struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The key's concurrency limit in units, or 0 for no concurrency limit.
@@ -566,9 +566,9 @@ type PutLimitRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes jobs that
-	// are already waiting or running, and queues that are created later. A job that does not name the limit uses one unit
-	// of the empty key. To create or change a limit with patterns, you also need the permission `queues:configure`.
+	// Applies the limit to every job in the queues that match these patterns, such as `thumbnails.*`. This includes jobs
+	// that are already waiting or running, and queues that are created later. A job that does not name the limit uses one
+	// unit of the empty key. To create or change a limit with patterns, you also need the permission `queues:configure`.
 	Patterns      []string `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

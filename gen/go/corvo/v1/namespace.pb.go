@@ -301,8 +301,8 @@ type CreateNamespaceRequest struct {
 	// dash.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The number of the shard that will store the namespace, starting at 0. The default is the shard with the fewest
-	// namespaces. A namespace can never change shards, so the request fails if the name was already placed in a different
-	// shard, for example by an earlier API key or job.
+	// namespaces. A namespace can never change shards, so the request fails if the name is already assigned to a
+	// different shard, for example by an earlier API key or job.
 	Shard *int32 `protobuf:"varint,2,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	// Brings back a deleted namespace of this name, with the jobs and secrets that it still has. Its API keys work
 	// again, so never use this for a different tenant.

@@ -99,7 +99,7 @@ func (OutputKind) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_output_proto_rawDescGZIP(), []int{0}
 }
 
-// One entry of a job's output. Its text and data can have 64 KiB together.
+// One entry of a job's output. Its text and data may total 64 KiB.
 type OutputEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The entry's position in the output, starting at 1. The server sets this field.
@@ -118,8 +118,8 @@ type OutputEntry struct {
 	DataJson string `protobuf:"bytes,7,opt,name=data_json,json=dataJson,proto3" json:"data_json,omitempty"`
 	// The level of a log line: `debug`, `info`, `warn` or `error`.
 	Level string `protobuf:"bytes,8,opt,name=level,proto3" json:"level,omitempty"`
-	// True for the first text or data of each execution of a step. Discard the text and data that the same `step` wrote
-	// before, because they came from an execution that did not finish.
+	// True for the first `text` or `data` entry of each execution of a step. Discard the text and data that the same
+	// `step` wrote before, because they came from an execution that did not finish.
 	Reset_ bool `protobuf:"varint,9,opt,name=reset,proto3" json:"reset,omitempty"`
 	// The job's final state, for the kind `end`: `completed`, `dead` or `cancelled`. It is `deleted` if the job was
 	// deleted while you were following it.
@@ -249,8 +249,9 @@ type OutputChunk struct {
 	Offset uint32 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
 	// The entries to append.
 	Entries []*OutputEntry `protobuf:"bytes,4,rep,name=entries,proto3" json:"entries,omitempty"`
-	// Describes all text and data that the handler has written outside of steps, up to the end of this chunk. Corvo stores it
-	// without reading it, and returns it as `output_position` when the job is fetched, so that a replay can skip that output.
+	// A marker for all text and data that the handler has written outside of steps, up to the end of this chunk. Corvo
+	// stores the marker without reading it, and returns it as `output_position` when the job is fetched, so that a replay
+	// can skip that output.
 	Position      string `protobuf:"bytes,5,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -146,14 +146,14 @@ type Queue struct {
 	Trend []int64 `protobuf:"varint,155,rep,packed,name=trend,proto3" json:"trend,omitempty"`
 	// The maximum number of unfinished jobs in each group. It is 0, or omitted in REST, if there is no limit.
 	MaxGroupDepth int32 `protobuf:"varint,156,opt,name=max_group_depth,json=maxGroupDepth,proto3" json:"max_group_depth,omitempty"`
-	// The waiting time in milliseconds that makes up for one level of priority. It is 0, or omitted in REST, if ageing is
+	// How long a job must wait to gain one priority level, in milliseconds. It is 0, or omitted in REST, if ageing is
 	// off.
 	AgeingMs int64 `protobuf:"varint,157,opt,name=ageing_ms,json=ageingMs,proto3" json:"ageing_ms,omitempty"`
 	// The queue's own retention settings. It is not set if the server's defaults apply.
 	Retention *Retention `protobuf:"bytes,158,opt,name=retention,proto3" json:"retention,omitempty"`
 	// True if the words in the queue's payloads are indexed for search.
 	TextIndex bool `protobuf:"varint,159,opt,name=text_index,json=textIndex,proto3" json:"text_index,omitempty"`
-	// The disk space that the large values of unfinished jobs use on each node, in bytes.
+	// The disk space that unfinished jobs' large payloads, checkpoints and results use on each node, in bytes.
 	UnfinishedBytes int64 `protobuf:"varint,160,opt,name=unfinished_bytes,json=unfinishedBytes,proto3" json:"unfinished_bytes,omitempty"`
 	// The disk space that finished jobs use on each node, in bytes.
 	FinishedBytes int64 `protobuf:"varint,161,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
@@ -517,7 +517,7 @@ func (x *WaitingStep) GetMedianWaitMs() int64 {
 // The parameters of `ListWaitingSteps`.
 type ListWaitingStepsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Lists only the steps of this queue. By default, you get those of all queues.
+	// Lists only the steps of this queue. By default, you get the steps of all queues.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The maximum number of steps to return, from 1 to 1,000. The default is 100.
 	Limit int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -2277,7 +2277,8 @@ type PauseQueuesRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or else the number
 	// of matching queues.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// An explanation of why you are pausing the queues. It appears in the audit log and in the explanations of their jobs.
+	// An explanation of why you are pausing the queues. It appears in the audit log and in the explanation of why a job
+	// is not running.
 	Note          string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2606,7 +2607,8 @@ type ClearQueuesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of existing queues that match the pattern.
 	Matched int32 `protobuf:"varint,1,opt,name=matched,proto3" json:"matched,omitempty"`
-	// The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their workflows have started.
+	// The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their workflows have
+	// started.
 	Kept int32 `protobuf:"varint,2,opt,name=kept,proto3" json:"kept,omitempty"`
 	// The number of jobs that the request would delete. Only a dry run sets it.
 	WouldDelete   *int32 `protobuf:"varint,3,opt,name=would_delete,json=wouldDelete,proto3,oneof" json:"would_delete,omitempty"`

@@ -393,8 +393,8 @@ type DeclareSchedulesRequest struct {
 	// The name of the schedule set, which is usually the name of your application.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// All schedules in the set, each with a different name. The list can be empty only with `allow_empty`. The request
-	// fails if a schedule with one of these names exists outside the set, but see `take_over`. The individual schedules
-	// cannot have `request_id` or `validate_only`.
+	// fails if a schedule with one of these names exists outside the set, unless `take_over` can move it into the set.
+	// The individual schedules cannot have `request_id` or `validate_only`.
 	Schedules []*PutScheduleRequest `protobuf:"bytes,2,rep,name=schedules,proto3" json:"schedules,omitempty"`
 	// Makes this version of the set take effect immediately, even if a newer version exists. Use it in a deploy script
 	// that declares the set only once.
@@ -748,7 +748,8 @@ type Schedule struct {
 	// The number of jobs that the schedule has created, including manual runs.
 	Runs int32 `protobuf:"varint,16,opt,name=runs,proto3" json:"runs,omitempty"`
 	// The number of runs that were skipped. A run is skipped if the previous job is unfinished, another job holds the
-	// unique key, the job cannot join its batch, or the schedule is paused or retimed while the run is waiting.
+	// unique key, the job cannot join its batch, or the schedule is paused or its timing changes while the run is
+	// waiting.
 	Skipped int32 `protobuf:"varint,17,opt,name=skipped,proto3" json:"skipped,omitempty"`
 	// The number of runs that created no job because the server was down. At most 200 are counted per outage.
 	Missed int32 `protobuf:"varint,18,opt,name=missed,proto3" json:"missed,omitempty"`

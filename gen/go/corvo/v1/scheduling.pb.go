@@ -345,7 +345,7 @@ type SetAgeingRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the queue.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The waiting time in milliseconds that makes up for one level of priority. Send 0 to turn ageing off.
+	// How long a job must wait to gain one priority level, in milliseconds. Send 0 to turn ageing off.
 	AgeingMs int64 `protobuf:"varint,2,opt,name=ageing_ms,json=ageingMs,proto3" json:"ageing_ms,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -596,7 +596,7 @@ type GetDemandRequest struct {
 	// The queues to count, from 1 to 100. A queue that does not exist counts as 0. REST accepts the names separated by
 	// commas.
 	Queues []string `protobuf:"bytes,1,rep,name=queues,proto3" json:"queues,omitempty"`
-	// The most jobs with limits or a group that `runnable` counts, up to 10,000. The default is 1,000.
+	// Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The default is 1,000.
 	Max int32 `protobuf:"varint,2,opt,name=max,proto3" json:"max,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
@@ -656,7 +656,7 @@ func (x *GetDemandRequest) GetMinIndex() uint64 {
 	return 0
 }
 
-// How many jobs the workers of some queues could be running now.
+// How many jobs from the requested queues could be running now.
 type GetDemandResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of jobs that are running.

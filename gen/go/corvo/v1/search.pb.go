@@ -102,11 +102,11 @@ type SearchFilter struct {
 	Sequence string `protobuf:"bytes,104,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// Matches jobs that use the limit with this name.
 	LimitName string `protobuf:"bytes,105,opt,name=limit_name,json=limitName,proto3" json:"limit_name,omitempty"`
-	// Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not name one. An empty key
+	// Matches jobs that use this key of the limit `limit_name`, or of any limit if you omit `limit_name`. An empty key
 	// matches jobs that use the limit without a key.
 	LimitKey *string `protobuf:"bytes,106,opt,name=limit_key,json=limitKey,proto3,oneof" json:"limit_key,omitempty"`
-	// Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`. That is the
-	// hold to which an approval or rejection applies by default.
+	// Matches held jobs whose first listed hold has one of these kinds, such as `question`, `policy` or `budget`. That is
+	// the hold to which an approval or rejection applies by default.
 	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
 	Suspended *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
@@ -509,10 +509,10 @@ type SearchJobsRequest struct {
 	Sequence string `protobuf:"bytes,104,opt,name=sequence,proto3" json:"sequence,omitempty"`
 	// Matches jobs that use the limit with this name.
 	LimitName string `protobuf:"bytes,105,opt,name=limit_name,json=limitName,proto3" json:"limit_name,omitempty"`
-	// Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not name one. An empty key
+	// Matches jobs that use this key of the limit `limit_name`, or of any limit if you omit `limit_name`. An empty key
 	// matches jobs that use the limit without a key.
 	LimitKey *string `protobuf:"bytes,106,opt,name=limit_key,json=limitKey,proto3,oneof" json:"limit_key,omitempty"`
-	// Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`.
+	// Matches held jobs whose first listed hold has one of these kinds, such as `question`, `policy` or `budget`.
 	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
 	Suspended *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
@@ -544,8 +544,8 @@ type SearchJobsRequest struct {
 	// Includes the reason why each job is not running, for the first 200 jobs on the page.
 	Why bool `protobuf:"varint,150,opt,name=why,proto3" json:"why,omitempty"`
 	// Lets a search that must read many jobs stop early, instead of failing with `DEADLINE`. The response then has
-	// `partial` set and a cursor that continues the search. Do not set it if you act on all matching jobs, unless you
-	// follow the cursors to the end.
+	// `partial` set and a cursor that continues the search. Do not set this field if you act on all matching jobs, unless
+	// you follow the cursors to the end.
 	AllowPartial  bool `protobuf:"varint,151,opt,name=allow_partial,json=allowPartial,proto3" json:"allow_partial,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1092,7 +1092,7 @@ type JobSummary struct {
 	Agent *AgentState `protobuf:"bytes,107,opt,name=agent,proto3" json:"agent,omitempty"`
 	// The job's limits, group and sequence, if it has any.
 	Flow *Flow `protobuf:"bytes,108,opt,name=flow,proto3" json:"flow,omitempty"`
-	// Why the job is held, newest first, except that a question comes last. It is empty unless the job is held.
+	// The job's holds, newest first, except that a question comes last. It is empty unless the job is held.
 	Holds []*Hold `protobuf:"bytes,109,rep,name=holds,proto3" json:"holds,omitempty"`
 	// True if the job is suspended until a step finishes. Its state is then `scheduled` or `held`.
 	Suspended     bool `protobuf:"varint,110,opt,name=suspended,proto3" json:"suspended,omitempty"`
@@ -1783,7 +1783,8 @@ type CountJobsResponse struct {
 	Total int64 `protobuf:"varint,1,opt,name=total,proto3" json:"total,omitempty"`
 	// The counts for each field, in the order of `by`. Within a field, the most frequent values come first.
 	Counts []*JobCount `protobuf:"bytes,2,rep,name=counts,proto3" json:"counts,omitempty"`
-	// True if the server stopped counting early or could not read a damaged payload, so that the real counts may be higher.
+	// True if the server stopped counting early or could not read a damaged payload, so that the real counts may be
+	// higher.
 	AtLeast bool `protobuf:"varint,3,opt,name=at_least,json=atLeast,proto3" json:"at_least,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`

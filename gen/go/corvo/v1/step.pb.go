@@ -40,8 +40,9 @@ const (
 	StepKind_STEP_KIND_CALL StepKind = 3
 	// The step asks a person a question, and waits for the answer or a deadline.
 	StepKind_STEP_KIND_QUESTION StepKind = 4
-	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's error, and
-	// is empty after a cancellation. From then on, the only steps that can start are the functions `NAME~undo`.
+	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's error,
+	// and is empty after a cancellation. From then on, the only steps that can start are undo functions, which are named
+	// `NAME~undo`.
 	StepKind_STEP_KIND_ROLLBACK StepKind = 5
 )
 
@@ -226,14 +227,15 @@ const (
 	StepAction_STEP_ACTION_SNOOZE StepAction = 2
 	// Stop the handler, and fail the attempt with the error.
 	StepAction_STEP_ACTION_FAIL StepAction = 3
-	// Stop the handler, and fail the job for good, because another attempt would get the same error.
+	// Stop the handler, and fail the job permanently, because another attempt would get the same error.
 	StepAction_STEP_ACTION_DISCARD StepAction = 4
 	// Stop the handler, and report nothing, because the worker no longer has the job.
 	StepAction_STEP_ACTION_LEASE_LOST StepAction = 5
-	// The function's result cannot be stored. Record the step as failed, with the error's message and the reason `TOO_LARGE`.
+	// The function's result cannot be stored. Record the step as failed, with the error's message and the reason
+	// `TOO_LARGE`.
 	StepAction_STEP_ACTION_FAIL_STEP StepAction = 6
-	// Stop the handler, and report nothing. This is not an error: the server has suspended the job, because its children must
-	// finish their cancellation before the handler undoes its own steps.
+	// Stop the handler, and report nothing. This is not an error: the server has suspended the job, because its children
+	// must finish their cancellation before the handler undoes its own steps.
 	StepAction_STEP_ACTION_SUSPENDED StepAction = 7
 )
 
@@ -299,20 +301,20 @@ type StepRecord struct {
 	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
 	// The function's return value, the signal's value or the child's result. It is empty if there is none.
 	ResultJson string `protobuf:"bytes,4,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
-	// The error message of a failed step. An open function has the error of its latest attempt here, and a wait has the
-	// reason why it skipped a signal.
+	// The error message of a failed step. For an open `run` step, this is the error of its latest attempt. For a `wait`
+	// step, it is the reason why the step skipped a signal.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
 	// Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child ended before it had undone its steps),
-	// `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
-	// `TIMED_OUT`, `INTERRUPTED`, `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error.
-	// A cancelled step has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer
-	// wanted it.
+	// `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED`,
+	// `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error. A cancelled step has
+	// `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler cancelled the step.
 	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
 	// The highest version among the results that the handler had received when it started this step. This step
-	// follows every completed step whose `finished_version`, and every failed step whose `handled_version`, is between 1
-	// and this value.
+	// follows every completed step whose `finished_version` is between 1 and this value. It also follows every failed
+	// step whose `handled_version` is in that range.
 	AfterVersion uint32 `protobuf:"varint,7,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
-	// The version at which the record was created. Sort by this field to list steps in the order of their creation.
+	// The version at which the record was created. The version of a job's steps increases with every change to a record.
+	// Sort by this field to list steps in the order of their creation.
 	CreatedVersion uint32 `protobuf:"varint,8,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"`
 	// The version at which the step finished, or 0 while it is open.
 	FinishedVersion uint32 `protobuf:"varint,9,opt,name=finished_version,json=finishedVersion,proto3" json:"finished_version,omitempty"`
@@ -332,7 +334,8 @@ type StepRecord struct {
 	Deadline *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=deadline,proto3" json:"deadline,omitempty"`
 	// What completed the wait.
 	Trigger WaitTrigger `protobuf:"varint,17,opt,name=trigger,proto3,enum=corvo.v1.WaitTrigger" json:"trigger,omitempty"`
-	// The name of the signal or step that completed the wait. A step's result stays in that step's own record.
+	// The name of the signal or step that completed the wait. If a step completed the wait, its result is in its own
+	// record.
 	TriggerName string `protobuf:"bytes,18,opt,name=trigger_name,json=triggerName,proto3" json:"trigger_name,omitempty"`
 	// True if a person approved the question.
 	Approved bool `protobuf:"varint,19,opt,name=approved,proto3" json:"approved,omitempty"`
@@ -340,8 +343,8 @@ type StepRecord struct {
 	Actor string `protobuf:"bytes,20,opt,name=actor,proto3" json:"actor,omitempty"`
 	// The note that came with the answer.
 	Note string `protobuf:"bytes,21,opt,name=note,proto3" json:"note,omitempty"`
-	// The ID of the child job that the step enqueued. A retry of the job reopens a failed or cancelled call, which continues
-	// this child with its own steps and holds. Only `from_step` and `from_start` start a new child.
+	// The ID of the child job that the step enqueued. If the step failed or was cancelled, retrying the job reopens the
+	// step and resumes this child, which keeps its steps and holds. Only `from_step` and `from_start` start a new child.
 	ChildJobId string `protobuf:"bytes,22,opt,name=child_job_id,json=childJobId,proto3" json:"child_job_id,omitempty"`
 	// True if the child keeps running when this job finishes.
 	Detached bool `protobuf:"varint,23,opt,name=detached,proto3" json:"detached,omitempty"`
@@ -359,11 +362,11 @@ type StepRecord struct {
 	// The highest version among the results that the handler had received when it got this step's failure. It is set
 	// together with `handled_version`, so that a replay gets the failure at the same point.
 	ReceivedVersion uint32 `protobuf:"varint,31,opt,name=received_version,json=receivedVersion,proto3" json:"received_version,omitempty"`
-	// Identifies the queue and payload of a call, so that a replay notices if they have changed.
+	// Identifies the child job's queue and payload, so that a replay can detect a change to either.
 	Fingerprint string `protobuf:"bytes,32,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	// How many attempts of the step's function have failed.
 	Failures uint32 `protobuf:"varint,33,opt,name=failures,proto3" json:"failures,omitempty"`
-	// The number of attempts that the step's function has, or 0 if it has as many as its job.
+	// The maximum number of attempts for the step's function, or 0 if the job's maximum applies.
 	MaxAttempts uint32 `protobuf:"varint,34,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
 	// True if the function started during a replay, which usually means that newer code has added the step.
 	Inserted bool `protobuf:"varint,35,opt,name=inserted,proto3" json:"inserted,omitempty"`
@@ -371,25 +374,27 @@ type StepRecord struct {
 	SkippedSignals uint32 `protobuf:"varint,36,opt,name=skipped_signals,json=skippedSignals,proto3" json:"skipped_signals,omitempty"`
 	// True if only a forced cancellation of the job stops this function or child.
 	Uncancellable bool `protobuf:"varint,37,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
-	// True if the call's child has finished without completing a step that may have been meant to undo earlier work.
+	// True if the step's child job has finished without completing a step that may have been meant to undo earlier work.
 	ChildUndoUnfinished bool `protobuf:"varint,38,opt,name=child_undo_unfinished,json=childUndoUnfinished,proto3" json:"child_undo_unfinished,omitempty"`
-	// The step's idempotency key if the step has an undo, which runs if the job fails for good or is cancelled.
+	// The step's idempotency key if the step has an undo, which runs if the job fails permanently or is cancelled.
 	UndoKey string `protobuf:"bytes,39,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
 	// The version at which `undo_key` was set.
 	UndoVersion uint32 `protobuf:"varint,40,opt,name=undo_version,json=undoVersion,proto3" json:"undo_version,omitempty"`
-	// True if the call's child has ended without undoing its steps. The job's own undos do not run until it has.
+	// True if the step's child job has ended without undoing its steps. This job's undos do not run until the child has
+	// undone them.
 	BlocksRollback bool `protobuf:"varint,41,opt,name=blocks_rollback,json=blocksRollback,proto3" json:"blocks_rollback,omitempty"`
-	// The version at which `blocks_rollback`, `child_has_undos` or `child_undone` last changed after the call had got its outcome.
+	// The version at which `blocks_rollback`, `child_has_undos` or `child_undone` last changed after the step had
+	// finished.
 	ChildCheckedVersion uint32 `protobuf:"varint,42,opt,name=child_checked_version,json=childCheckedVersion,proto3" json:"child_checked_version,omitempty"`
-	// True if the call's child, or one of its descendants, has completed steps that have undos. A completed job does not
-	// run those, so a rollback stops at this call unless the call has an undo of its own.
+	// True if the step's child job, or one of its descendants, has completed steps that have undos. A completed job does
+	// not run its undos, so a rollback stops at this step unless the step has its own undo.
 	ChildHasUndos bool `protobuf:"varint,43,opt,name=child_has_undos,json=childHasUndos,proto3" json:"child_has_undos,omitempty"`
-	// True if the job was imported without the child of this call, which had not completed. `child_job_id` is then the ID
-	// that the child had before the export, and a retry cannot continue that child.
+	// True if this step had not completed, and the job was imported without the step's child job. `child_job_id` is then
+	// the ID that the child had before the export, and a retry cannot continue that child.
 	ChildNotImported bool `protobuf:"varint,44,opt,name=child_not_imported,json=childNotImported,proto3" json:"child_not_imported,omitempty"`
-	// True if the work of the call's child has already been undone, so that the call's own undo does not run. Either the child
-	// has rolled back, or a retry with `force` has confirmed that its work was undone in another way. In a rollback, the
-	// server records the skipped undo as a completed step `NAME~undo`, which has this field too.
+	// True if the work of the step's child job has already been undone, so the step's own undo does not run. Either the
+	// child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. In a
+	// rollback, the server records the skipped undo as a completed step `NAME~undo`, which has this field too.
 	ChildUndone   bool `protobuf:"varint,45,opt,name=child_undone,json=childUndone,proto3" json:"child_undone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -732,8 +737,9 @@ type StepWrite struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The step's name, which must be unique within its job. `~rollback` and names that end with `~undo` are reserved.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The highest version among the results that the handler had received when it started the step. With `handled`, it is
-	// that version when the handler got the failure. With `skip_signal`, it is the wait's `finished_version`.
+	// The highest version among the results that the handler had received when it started the step. With `handled`, send
+	// the highest version at the time when the handler received the failure. With `skip_signal`, it is the wait's
+	// `finished_version`.
 	AfterVersion uint32 `protobuf:"varint,2,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
 	// Records the outcome of a function, and replaces the step's reservation with its real cost.
 	Run *StepOutcome `protobuf:"bytes,3,opt,name=run,proto3" json:"run,omitempty"`
@@ -750,29 +756,32 @@ type StepWrite struct {
 	Settle *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
 	// Reports that the handler has received this step's failure, and is about to start another step. Wait for the
 	// response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
-	// If children are still being cancelled with the job, nothing is marked, and the action is `suspended`.
+	// If the job's children are still being cancelled with it, the failure is not marked as handled, and the result's
+	// `action` is `suspended`.
 	Handled bool `protobuf:"varint,10,opt,name=handled,proto3" json:"handled,omitempty"`
-	// Reports that the step's function is about to run. Run it only if the step's record is then open. If the attempt fails
-	// or its lease expires before the function's outcome is recorded, that counts as a failed attempt of the step.
+	// Reports that the step's function is about to run. Run the function only if the step's record is open after this
+	// update. If the attempt fails or its lease expires before the function's outcome is recorded, that counts as a
+	// failed attempt of the step.
 	Begin bool `protobuf:"varint,11,opt,name=begin,proto3" json:"begin,omitempty"`
-	// Reports that the handler no longer wants the open step of this name, or a function that has no record yet. A cancelled
-	// wait takes no signal, and the child of a cancelled call is cancelled too unless it is detached. A failure that the
-	// handler has not received is cancelled as well, so that a retry does not run that step again.
+	// Cancels the open step with this name, or a function that has no record yet. A cancelled wait consumes no signal,
+	// and the child of a cancelled call is cancelled too unless it is detached. A failure that the handler has not
+	// received is cancelled as well, so that a retry does not run that step again.
 	Cancel bool `protobuf:"varint,12,opt,name=cancel,proto3" json:"cancel,omitempty"`
-	// Sets aside the signal that has completed this wait, for the reason in this text. The wait then continues until its
-	// original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.
+	// Skips the signal that has completed this wait. The value is the reason for skipping it. The wait then continues
+	// until its original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.
 	SkipSignal string `protobuf:"bytes,13,opt,name=skip_signal,json=skipSignal,proto3" json:"skip_signal,omitempty"`
-	// How many attempts the step's function has in total. By default it has as many as the job.
+	// The maximum number of attempts for the step's function. By default the job's maximum applies.
 	MaxAttempts uint32 `protobuf:"varint,14,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// True if the function started before the handler had reached the end of its replay. Such a step is not progress, so it
-	// does not give the job new attempts.
+	// True if the function started before the handler had reached the end of its replay. Such a step does not count as
+	// progress, so it does not give the job new attempts.
 	Inserted bool `protobuf:"varint,15,opt,name=inserted,proto3" json:"inserted,omitempty"`
 	// Lets a function or a call start and finish although its job has been asked to cancel, for example because it is a
 	// refund. A forced cancellation still stops it. Send `begin` for such a function. A wait cannot have this field.
 	Uncancellable bool `protobuf:"varint,16,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
-	// Declares that the step has an undo, which gets this idempotency key of the step. Send it with `begin`, `reserve_usd` or
-	// `call`, or by itself for a step that was recorded without it. A step that never starts has nothing to undo, so its
-	// record does not get the key. The step's name can have up to 250 bytes, and its child cannot be detached.
+	// Declares that the step has an undo. The value is the step's idempotency key, which the undo receives. Send it with
+	// `begin`, `reserve_usd` or `call`, or by itself for a step that was recorded without the key. A step that never
+	// starts has nothing to undo, so its record does not get the key. A step with an undo can have a name of up to 250
+	// bytes, and its child cannot be detached.
 	UndoKey       string `protobuf:"bytes,17,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1101,7 +1110,7 @@ type StepCall struct {
 	// Lets the child keep running when its parent finishes. By default, an unfinished child is then cancelled.
 	Detached bool `protobuf:"varint,2,opt,name=detached,proto3" json:"detached,omitempty"`
 	// Identifies the child's queue and payload. If the step was recorded with another fingerprint, the update fails with
-	// `STEP_CHANGED`. An empty fingerprint matches every other.
+	// `STEP_CHANGED`. An empty fingerprint matches any fingerprint.
 	Fingerprint   string `protobuf:"bytes,3,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1165,7 +1174,7 @@ type Suspension struct {
 	Steps []string `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
 	// How many of those steps must have finished. The default is 1.
 	Count uint32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses their keys.
+	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1234,16 +1243,18 @@ type StepUpdate struct {
 	// The latest `cursor` that you received for this job. The response has the records that have changed since then.
 	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Gives up the lease after recording the steps, without using up an attempt. The job is `scheduled` until the
-	// condition is met, or `held` while it waits for an answer. If the condition is already met, the job becomes `pending`.
+	// condition is met, or `held` while it waits for an answer. If the condition is already met, the job becomes
+	// `pending`.
 	Suspend *Suspension `protobuf:"bytes,5,opt,name=suspend,proto3" json:"suspend,omitempty"`
-	// True if the job has running functions whose outcomes are not in this update. A budget then does not hold the job yet.
+	// True if the job has running functions whose outcomes are not in this update. A budget then does not hold the job
+	// yet.
 	HasRunningSteps bool `protobuf:"varint,6,opt,name=has_running_steps,json=hasRunningSteps,proto3" json:"has_running_steps,omitempty"`
-	// How many more new steps will follow in later updates, if a long list of calls takes several. If the job has no room for
-	// them all, this update is rejected, so that no child starts in vain.
+	// How many more new steps will follow in later updates, if you split a long list of calls over several updates. If
+	// the job has no room for all the steps, this update is rejected, so that no child job starts needlessly.
 	FurtherSteps uint32 `protobuf:"varint,7,opt,name=further_steps,json=furtherSteps,proto3" json:"further_steps,omitempty"`
 	// Reports that a branch of the handler called a step this many milliseconds after the worker had begun to suspend the
 	// job. Send it with `suspend`, or by itself afterwards with the same `fence`. Unless `linger_ms` already allows for
-	// such a delay, the server raises it and wakes the job.
+	// such a delay, the server raises `linger_ms` and wakes the job.
 	LateMs        uint32 `protobuf:"varint,8,opt,name=late_ms,json=lateMs,proto3" json:"late_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1394,7 +1405,8 @@ func (x *WriteStepsRequest) GetValidateOnly() bool {
 // The result of one job's update.
 type StepUpdateResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Why the update was rejected, in which case it changed nothing. Only `action` and `retry_after_ms` are then set too.
+	// Why the update was rejected, in which case it changed nothing. The only other fields that are then set are `action`
+	// and `retry_after_ms`.
 	Error *FrameError `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
 	// The job's state after the update. Unless it is `active`, the worker no longer has the lease, because the job was
 	// suspended or a budget has stopped it.
@@ -1407,7 +1419,7 @@ type StepUpdateResult struct {
 	Version uint32 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
 	// True if this result does not have all changes. Call `ListSteps` with `cursor` to get the rest.
 	HasMore bool `protobuf:"varint,6,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
-	// How many more attempts the job has if this attempt fails. Attempts are counted since the last step finished.
+	// How many more attempts the job has if this attempt fails. The count restarts when a step finishes.
 	AttemptsLeft int32 `protobuf:"varint,7,opt,name=attempts_left,json=attemptsLeft,proto3" json:"attempts_left,omitempty"`
 	// How many milliseconds to wait for the actions `resend` and `snooze`.
 	RetryAfterMs uint32 `protobuf:"varint,8,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
@@ -1591,7 +1603,8 @@ type ListStepsRequest struct {
 	// The ID of the job.
 	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// Returns only the records that have changed since the response that had this `cursor`. By default you get all records.
+	// Returns only the records that have changed since the response that had this `cursor`. By default you get all
+	// records.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
 	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
@@ -1731,11 +1744,11 @@ type ListStepsResponse struct {
 	Restarted bool `protobuf:"varint,5,opt,name=restarted,proto3" json:"restarted,omitempty"`
 	// The job's unread signals, oldest first. They are listed only when `has_more` is false.
 	UnreadSignals []*UnreadSignal `protobuf:"bytes,6,rep,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"`
-	// How often a retry or a revision has made each completed step run again, by the step's name. Steps that are not listed
-	// have the generation 0. The generation is part of the step's idempotency key. Only a response that starts from the
-	// beginning has this field.
+	// How many times a retry or a revision has made each completed step run again, keyed by step name. This number is the
+	// step's generation. Steps that are not listed have the generation 0. The generation is part of the step's
+	// idempotency key. Only a response that starts from the beginning has this field.
 	Generations map[string]uint32 `protobuf:"bytes,7,rep,name=generations,proto3" json:"generations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// For an imported job, what the idempotency keys of its steps start with, in place of `JOB_ID/ITERATION`. The keys are
+	// For an imported job, the prefix of its steps' idempotency keys, which replaces `JOB_ID/ITERATION`. The keys are
 	// therefore the same as before the export. Only a response that starts from the beginning has this field.
 	KeyPrefix string `protobuf:"bytes,8,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	// The position in the replicated log that this response reflects.
@@ -1940,8 +1953,8 @@ type PreviewedStep struct {
 	// The step's state before the retry.
 	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
 	// True if the step's function gets a new idempotency key, so that other services perform its action a second time.
-	// That is so if it has completed, or if the handler went on with further steps after its failure or cancellation.
-	// For a call, it is true if a new child starts, and false if the call continues its child.
+	// This happens if the function has completed, or if the handler ran further steps after the function failed or was
+	// cancelled. For a call, it is true if a new child starts, and false if the call continues its child.
 	NewKey        bool `protobuf:"varint,4,opt,name=new_key,json=newKey,proto3" json:"new_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2083,7 +2096,7 @@ type SignalJobRequest struct {
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	// The value that the waiting step receives, as JSON. It has the same size limit as a payload. The default is `true`.
 	ValueJson string `protobuf:"bytes,5,opt,name=value_json,json=valueJson,proto3" json:"value_json,omitempty"`
-	// Applies the lower limits of job tokens. The server sets this field if the caller has a job token.
+	// Applies a job token's lower limits on unread signals. The server sets this field if the caller has a job token.
 	FromToken bool `protobuf:"varint,6,opt,name=from_token,json=fromToken,proto3" json:"from_token,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.

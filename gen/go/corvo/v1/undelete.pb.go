@@ -25,7 +25,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// A job as a backup has it.
+// A job as it is stored in a backup.
 type BackedUpJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's ID.
@@ -165,7 +165,7 @@ type FindMissingJobsResponse struct {
 	ClusterId string `protobuf:"bytes,3,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The index of the latest log entry of each shard. A continuous backup is up to date once it has these entries.
 	ShardLogIndexes []uint64 `protobuf:"varint,4,rep,packed,name=shard_log_indexes,json=shardLogIndexes,proto3" json:"shard_log_indexes,omitempty"`
-	// The IDs of the clusters from which this server was restored, directly or in several steps, oldest first.
+	// The IDs of the clusters from which this server was restored, directly or through several restores, oldest first.
 	FormerClusterIds []string `protobuf:"bytes,5,rep,name=former_cluster_ids,json=formerClusterIds,proto3" json:"former_cluster_ids,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
@@ -248,11 +248,12 @@ func (x *FindMissingJobsResponse) GetLogIndex() uint64 {
 // The parameters of `UndeleteJobs`.
 type UndeleteJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The copies that `corvo undelete` has made from a backup. Their format is internal, and belongs to one version of Corvo.
+	// The copies that `corvo undelete` has made from a backup. Their format is internal, and belongs to one version of
+	// Corvo.
 	Copies [][]byte `protobuf:"bytes,1,rep,name=copies,proto3" json:"copies,omitempty"`
 	// The log index up to which you know that these jobs have stayed deleted. If another request has brought jobs back to
-	// the namespace since then, this one fails with `WRONG_STATE`, because those jobs may have run. If you omit the field,
-	// the copies count as outdated, and unfinished jobs come back held.
+	// the namespace since then, this request fails with `WRONG_STATE`, because those jobs may have run. If you omit the
+	// field, the copies count as outdated, and unfinished jobs come back held.
 	KnownIndex uint64 `protobuf:"varint,2,opt,name=known_index,json=knownIndex,proto3" json:"known_index,omitempty"`
 	// A unique ID that makes the request safe to retry.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -320,7 +321,7 @@ func (x *UndeleteJobsRequest) GetValidateOnly() bool {
 	return false
 }
 
-// What has become of one copy.
+// The outcome for one job copy.
 type UndeletedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's ID.
@@ -387,11 +388,12 @@ func (x *UndeletedJob) GetNotes() []string {
 // The result of `UndeleteJobs`.
 type UndeleteJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many of the copies the server has handled. Send the remaining ones again.
+	// How many of the copies the server has handled. Send the remaining copies again.
 	Handled uint32 `protobuf:"varint,1,opt,name=handled,proto3" json:"handled,omitempty"`
-	// The outcomes of those copies, and the new outcomes of earlier jobs that were held until one of them came back.
+	// The outcomes of the handled copies. The list also has the new outcomes of jobs that were undeleted earlier and held
+	// until one of these copies came back.
 	Jobs []*UndeletedJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	// The value of `known_index` for your next request. It is 0 if this request had none.
+	// The value of `known_index` for your next request. It is 0 if this request omitted `known_index`.
 	KnownIndex    uint64 `protobuf:"varint,3,opt,name=known_index,json=knownIndex,proto3" json:"known_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -324,8 +324,9 @@ type SetWebhookRequest struct {
 	// webhook is `*`, which means all types. An unknown type is rejected.
 	Events []string `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
 	// A secret that Corvo uses to sign deliveries. Omit it to keep the current secret. An empty string is rejected if the
-	// webhook has a secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the `webhook-signature`
-	// header, as Standard Webhooks specifies. The `X-Corvo-Signature` header always uses the whole secret.
+	// webhook has a secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the
+	// `webhook-signature` header, as Standard Webhooks specifies. The `X-Corvo-Signature` header always uses the whole
+	// secret.
 	Secret *string `protobuf:"bytes,4,opt,name=secret,proto3,oneof" json:"secret,omitempty"`
 	// Whether the webhook receives events. If you omit this field, a new webhook is enabled, and an existing webhook
 	// stays as it is.

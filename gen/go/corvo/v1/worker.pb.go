@@ -328,8 +328,8 @@ func (x *AgentState) GetTotalCostUsd() float64 {
 // A sequence of jobs that run one after another. Corvo enqueues each step when the previous step has been completed.
 type Chain struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The steps of the chain, in order. The first step is the job that you enqueue with the chain, so it must name the
-	// same queue, and it takes its payload and options from that job.
+	// The steps of the chain, in order. The first step stands for the job that you enqueue with the chain. It must name
+	// that job's queue, and takes that job's payload and options.
 	Steps []*ChainStep `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
 	// A job to enqueue if a step moves to the `dead` state because it ran out of attempts, was rejected or expired. This
 	// job is enqueued at most once.
@@ -510,7 +510,7 @@ type JobOptions struct {
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-	// it, and the attempt then fails with the error `time limit exceeded`. The default is no limit.
+	// this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
 	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -699,8 +699,8 @@ type EnqueueRequest struct {
 	// The time of the scheduled run that created the job, in Unix milliseconds. Only the server sets this field, and it
 	// rejects requests that contain it.
 	ScheduleSlotMs uint64 `protobuf:"varint,130,opt,name=schedule_slot_ms,json=scheduleSlotMs,proto3" json:"schedule_slot_ms,omitempty"`
-	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests that
-	// contain it.
+	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
+	// that contain it.
 	ImportedHold string `protobuf:"bytes,138,opt,name=imported_hold,json=importedHold,proto3" json:"imported_hold,omitempty"`
 	// Links an imported child job to its ancestors and their budgets. Only the server sets this field, and it rejects
 	// requests that contain it.
@@ -708,7 +708,8 @@ type EnqueueRequest struct {
 	// Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
 	// contain it.
 	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
-	// The batch whose callback this job is. Only the server sets this field, and it rejects requests that contain it.
+	// If the job is a batch's callback, that batch. Only the server sets this field, and it rejects requests that contain
+	// it.
 	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
 	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted. The codeQ API sets this
 	// field.
@@ -771,7 +772,7 @@ type EnqueueRequest struct {
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-	// it, and the attempt then fails with the error `time limit exceeded`. The default is no limit.
+	// this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
 	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1918,16 +1919,16 @@ type FetchResponse struct {
 	// How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
 	// is on its last attempt when `attempt` minus this value reaches `max_retries`.
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
-	// The `position` of the job's latest output chunk that had one. It is set only if the job has steps.
+	// The most recent `position` that was sent with one of the job's output chunks. It is set only if the job has steps.
 	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
 	// The job's idempotency key, if it has one.
 	IdempotencyKey string `protobuf:"bytes,150,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The job's unique key, if it has one.
 	UniqueKey string `protobuf:"bytes,151,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
-	// The batch that the job belongs to, or whose callback it is.
+	// The batch that contains the job, or that enqueued it as a callback.
 	Batch *JobBatch `protobuf:"bytes,152,opt,name=batch,proto3" json:"batch,omitempty"`
-	// The time for which the job was first planned, in Unix milliseconds. It is 0 if the job was due when it was enqueued.
-	// That time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
+	// When the job was originally due to run, in Unix milliseconds. It is 0 if the job was due when it was enqueued. The
+	// enqueue time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
 	DueMs         uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2298,16 +2299,16 @@ type FetchBatchJob struct {
 	// How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
 	// is on its last attempt when `attempt` minus this value reaches `max_retries`.
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
-	// The `position` of the job's latest output chunk that had one. It is set only if the job has steps.
+	// The most recent `position` that was sent with one of the job's output chunks. It is set only if the job has steps.
 	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
 	// The job's idempotency key, if it has one.
 	IdempotencyKey string `protobuf:"bytes,150,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The job's unique key, if it has one.
 	UniqueKey string `protobuf:"bytes,151,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
-	// The batch that the job belongs to, or whose callback it is.
+	// The batch that contains the job, or that enqueued it as a callback.
 	Batch *JobBatch `protobuf:"bytes,152,opt,name=batch,proto3" json:"batch,omitempty"`
-	// The time for which the job was first planned, in Unix milliseconds. It is 0 if the job was due when it was enqueued.
-	// That time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
+	// When the job was originally due to run, in Unix milliseconds. It is 0 if the job was due when it was enqueued. The
+	// enqueue time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
 	DueMs         uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2675,7 +2676,7 @@ type AckRequest struct {
 	TraceJson string `protobuf:"bytes,7,opt,name=trace_json,json=traceJson,proto3" json:"trace_json,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
 	// running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
@@ -2698,7 +2699,7 @@ type AckRequest struct {
 	// Links to files that the job produced. Their names and URLs may total 256 KiB. Corvo keeps the links until the job
 	// runs again. You cannot send artifacts when `agent_status` is `continue` or `hold`.
 	Artifacts []*JobArtifact `protobuf:"bytes,150,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses their keys.
+	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2984,7 +2985,7 @@ type AckBatchItem struct {
 	Usage *UsageReport `protobuf:"bytes,3,opt,name=usage,proto3" json:"usage,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
 	// running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
@@ -3007,7 +3008,7 @@ type AckBatchItem struct {
 	// Links to files that the job produced. Their names and URLs may total 256 KiB. Corvo keeps the links until the job
 	// runs again. You cannot send artifacts when `agent_status` is `continue` or `hold`.
 	Artifacts []*JobArtifact `protobuf:"bytes,150,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses their keys.
+	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3433,10 +3434,11 @@ func (x *LifecycleStreamRequest) GetQueueSetId() string {
 // The queues of a worker that has many queues or uses patterns. The server decides which of them to fetch from.
 type QueueSet struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 10,000 queues and patterns, of which 100 can be patterns. If several select the same queue, its own name
-	// applies, or else the longest pattern, or else the first of the longest.
+	// Up to 10,000 queues and patterns, of which 100 can be patterns. If several selectors match a queue, an exact name
+	// wins, and otherwise the longest pattern. Among equally long patterns, the first wins.
 	Selectors []*QueueSelector `protobuf:"bytes,1,rep,name=selectors,proto3" json:"selectors,omitempty"`
-	// Serves a queue only when those of all earlier selectors are empty. By default, queues share the worker by weight.
+	// Fetches from a queue only when the queues of all earlier selectors are empty. By default, queues share the worker
+	// by weight.
 	Strict        bool `protobuf:"varint,2,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3495,7 +3497,7 @@ type QueueSelector struct {
 	Pattern string `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// Each selected queue's share of the jobs, up to 1,000. The default is 1.
 	Weight uint32 `protobuf:"varint,3,opt,name=weight,proto3" json:"weight,omitempty"`
-	// Leaves out the queues to which this selector applies, although a shorter pattern matches them.
+	// Leaves out the queues to which this selector applies, even if a shorter pattern matches them.
 	Exclude       bool `protobuf:"varint,4,opt,name=exclude,proto3" json:"exclude,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3625,8 +3627,8 @@ type LifecycleEnqueueItem struct {
 	// The time of the scheduled run that created the job, in Unix milliseconds. Only the server sets this field, and it
 	// rejects requests that contain it.
 	ScheduleSlotMs uint64 `protobuf:"varint,130,opt,name=schedule_slot_ms,json=scheduleSlotMs,proto3" json:"schedule_slot_ms,omitempty"`
-	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests that
-	// contain it.
+	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
+	// that contain it.
 	ImportedHold string `protobuf:"bytes,138,opt,name=imported_hold,json=importedHold,proto3" json:"imported_hold,omitempty"`
 	// Links an imported child job to its ancestors and their budgets. Only the server sets this field, and it rejects
 	// requests that contain it.
@@ -3634,7 +3636,8 @@ type LifecycleEnqueueItem struct {
 	// Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
 	// contain it.
 	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
-	// The batch whose callback this job is. Only the server sets this field, and it rejects requests that contain it.
+	// If the job is a batch's callback, that batch. Only the server sets this field, and it rejects requests that contain
+	// it.
 	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
 	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted. The codeQ API sets this
 	// field.
@@ -3685,7 +3688,7 @@ type LifecycleEnqueueItem struct {
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-	// it, and the attempt then fails with the error `time limit exceeded`. The default is no limit.
+	// this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
 	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4051,7 +4054,7 @@ type LifecycleStreamResponse struct {
 	// jobs to stop.
 	LeaseRevision *uint64 `protobuf:"varint,108,opt,name=lease_revision,json=leaseRevision,proto3,oneof" json:"lease_revision,omitempty"`
 	// The ID of the frame's queue set. It is empty if the server does not know the ID that you sent, for example after a
-	// restart. The rest of the frame was executed then, and your next fetch must contain `queue_set` again.
+	// restart. In that case the rest of the frame was still executed, and your next fetch must contain `queue_set` again.
 	QueueSetId    string `protobuf:"bytes,113,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4287,7 +4290,7 @@ type FailRequest struct {
 	Backtrace string `protobuf:"bytes,3,opt,name=backtrace,proto3" json:"backtrace,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
 	// running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
@@ -4305,7 +4308,7 @@ type FailRequest struct {
 	RetryAfterMs *int64 `protobuf:"varint,120,opt,name=retry_after_ms,json=retryAfterMs,proto3,oneof" json:"retry_after_ms,omitempty"`
 	// Moves the job to the `dead` state even if it has attempts left. Use this for errors that a retry cannot fix.
 	Final bool `protobuf:"varint,121,opt,name=final,proto3" json:"final,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses their keys.
+	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4513,7 +4516,7 @@ type CommitRequest struct {
 	Jobs []*EnqueueRequest `protobuf:"bytes,9,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
 	// running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
@@ -4526,7 +4529,7 @@ type CommitRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses their keys.
+	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4770,7 +4773,7 @@ type ReleaseRequest struct {
 	CheckpointJson string `protobuf:"bytes,2,opt,name=checkpoint_json,json=checkpointJson,proto3" json:"checkpoint_json,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
 	// running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
@@ -4797,11 +4800,12 @@ type ReleaseRequest struct {
 	// Set this if the worker prefetched the job but never started it. The release is then not counted in the job's
 	// `releases` field.
 	Unstarted bool `protobuf:"varint,124,opt,name=unstarted,proto3" json:"unstarted,omitempty"`
-	// Set this if every step's function that has started under this lease has a recorded outcome, or has itself asked
-	// for the release. Otherwise Corvo assumes that the release has cut a function short. If that function has a single
-	// attempt, its step fails with `INTERRUPTED`. Any other function runs again, even if the job is then cancelled.
+	// Set this if every step function that started under this lease has a recorded outcome, or requested the release
+	// itself. Otherwise Corvo assumes that the release interrupted a function. If that function is limited to one
+	// attempt, its step fails with `INTERRUPTED`. A function that allows more attempts runs again, even if the job is
+	// then cancelled.
 	BetweenSteps bool `protobuf:"varint,127,opt,name=between_steps,json=betweenSteps,proto3" json:"between_steps,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses their keys.
+	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4997,7 +5001,7 @@ type HeartbeatJobUpdate struct {
 	StreamDelta string `protobuf:"bytes,4,opt,name=stream_delta,json=streamDelta,proto3" json:"stream_delta,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
 	// running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
@@ -5119,8 +5123,8 @@ type WorkerFacts struct {
 	// the `order` field of heartbeat responses.
 	Capabilities []string `protobuf:"bytes,7,rep,name=capabilities,proto3" json:"capabilities,omitempty"`
 	// Set this when the worker is about to exit. Corvo removes the worker from the list and clears any `quiet` or `stop`
-	// command for it. An API key that is limited to certain queues cannot clear a command, so the worker stays listed and
-	// the command also applies to the next worker with the same ID.
+	// command for it. An API key that is limited to certain queues cannot clear a command. In that case the worker stays
+	// listed, and the command also applies to the next worker with the same ID.
 	Leaving bool `protobuf:"varint,8,opt,name=leaving,proto3" json:"leaving,omitempty"`
 	// The version of your application, for example `1.9.2`.
 	Version       string `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
@@ -5715,8 +5719,8 @@ type GetServerInfoResponse struct {
 	// The ID of the cluster, which is the same on all of its nodes. Before an SDK follows the `Corvo-Leader` header, it
 	// compares this ID to make sure that the URL leads to the same cluster.
 	ClusterId string `protobuf:"bytes,101,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
-	// The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. An older server
-	// would ignore the options of a feature that it does not list.
+	// The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. If an older server
+	// does not list a feature, it ignores that feature's options.
 	Features      []string `protobuf:"bytes,102,rep,name=features,proto3" json:"features,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5853,12 +5857,12 @@ func (x *ErrorDetail) GetRetryAfterMs() uint32 {
 	return 0
 }
 
-// The batch that a job belongs to, or whose callback it is.
+// The batch that contains a job, or that enqueued it as a callback.
 type JobBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the batch.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// How the batch's jobs ended. Only the batch's callback has this field.
+	// How the batch's jobs ended. This field is set only for the batch's callback job.
 	Counts        *BatchCounts `protobuf:"bytes,2,opt,name=counts,proto3" json:"counts,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

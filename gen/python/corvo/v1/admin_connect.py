@@ -79,9 +79,9 @@ class AdminService(Protocol):
 
     async def purge_jobs(self, request: PurgeJobsRequest, ctx: RequestContext[PurgeJobsRequest, PurgeJobsResponse], /) -> PurgeJobsResponse:
         """
-        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
-        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
-        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
+        freed in the background. For files that also hold other jobs, this can take as long as the server's
+        `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -325,9 +325,9 @@ class AdminServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> PurgeJobsResponse:
         """
-        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
-        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
-        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
+        freed in the background. For files that also hold other jobs, this can take as long as the server's
+        `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         return await self.execute_unary(
             request=request,
@@ -411,9 +411,9 @@ class AdminServiceSync(Protocol):
 
     def purge_jobs(self, request: PurgeJobsRequest, ctx: RequestContext[PurgeJobsRequest, PurgeJobsResponse], /) -> PurgeJobsResponse:
         """
-        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
-        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
-        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
+        freed in the background. For files that also hold other jobs, this can take as long as the server's
+        `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -655,9 +655,9 @@ class AdminServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> PurgeJobsResponse:
         """
-        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
-        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
-        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+        Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
+        freed in the background. For files that also hold other jobs, this can take as long as the server's
+        `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         return self.execute_unary(
             request=request,

@@ -113,9 +113,9 @@ class AdminServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def PurgeJobs(self, request, context):
-        """Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
-        in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
-        you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+        """Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
+        freed in the background. For files that also hold other jobs, this can take as long as the server's
+        `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -155,8 +155,8 @@ class AuthService(Protocol):
 
     async def list_audit_logs(self, request: ListAuditLogsRequest, ctx: RequestContext[ListAuditLogsRequest, ListAuditLogsResponse], /) -> ListAuditLogsResponse:
         """
-        Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
-        namespace `default`, and up to 1,000 entries of each other namespace.
+        Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of
+        the namespace `default`, and up to 1,000 entries of each other namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -845,8 +845,8 @@ class AuthServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> ListAuditLogsResponse:
         """
-        Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
-        namespace `default`, and up to 1,000 entries of each other namespace.
+        Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of
+        the namespace `default`, and up to 1,000 entries of each other namespace.
         """
         return await self.execute_unary(
             request=request,
@@ -1029,8 +1029,8 @@ class AuthServiceSync(Protocol):
 
     def list_audit_logs(self, request: ListAuditLogsRequest, ctx: RequestContext[ListAuditLogsRequest, ListAuditLogsResponse], /) -> ListAuditLogsResponse:
         """
-        Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
-        namespace `default`, and up to 1,000 entries of each other namespace.
+        Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of
+        the namespace `default`, and up to 1,000 entries of each other namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1717,8 +1717,8 @@ class AuthServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> ListAuditLogsResponse:
         """
-        Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
-        namespace `default`, and up to 1,000 entries of each other namespace.
+        Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of
+        the namespace `default`, and up to 1,000 entries of each other namespace.
         """
         return self.execute_unary(
             request=request,

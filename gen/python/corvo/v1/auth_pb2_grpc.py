@@ -269,8 +269,8 @@ class AuthServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListAuditLogs(self, request, context):
-        """Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
-        namespace `default`, and up to 1,000 entries of each other namespace.
+        """Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of
+        the namespace `default`, and up to 1,000 entries of each other namespace.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

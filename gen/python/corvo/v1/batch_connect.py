@@ -58,8 +58,8 @@ class BatchService(Protocol):
 
     async def get_batch(self, request: GetBatchRequest, ctx: RequestContext[GetBatchRequest, GetBatchResponse], /) -> GetBatchResponse:
         """
-        Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-        period has passed.
+        Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+        passed.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -295,8 +295,8 @@ class BatchServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> GetBatchResponse:
         """
-        Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-        period has passed.
+        Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+        passed.
         """
         return await self.execute_unary(
             request=request,
@@ -460,8 +460,8 @@ class BatchServiceSync(Protocol):
 
     def get_batch(self, request: GetBatchRequest, ctx: RequestContext[GetBatchRequest, GetBatchResponse], /) -> GetBatchResponse:
         """
-        Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-        period has passed.
+        Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+        passed.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -695,8 +695,8 @@ class BatchServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> GetBatchResponse:
         """
-        Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-        period has passed.
+        Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+        passed.
         """
         return self.execute_unary(
             request=request,

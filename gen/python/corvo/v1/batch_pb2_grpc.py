@@ -100,8 +100,8 @@ class BatchServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def GetBatch(self, request, context):
-        """Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-        period has passed.
+        """Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+        passed.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -48,7 +48,7 @@ class BudgetService(Protocol):
     async def list_budgets(self, request: ListBudgetsRequest, ctx: RequestContext[ListBudgetsRequest, ListBudgetsResponse], /) -> ListBudgetsResponse:
         """
         Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-        server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+        server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -57,8 +57,9 @@ class BudgetService(Protocol):
         Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
 
-        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+        A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+        queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+        have already finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -206,7 +207,7 @@ class BudgetServiceClient(ConnectClient):
     ) -> ListBudgetsResponse:
         """
         Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-        server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+        server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
         """
         return await self.execute_unary(
             request=request,
@@ -233,8 +234,9 @@ class BudgetServiceClient(ConnectClient):
         Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
 
-        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+        A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+        queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+        have already finished.
         """
         return await self.execute_unary(
             request=request,
@@ -336,7 +338,7 @@ class BudgetServiceSync(Protocol):
     def list_budgets(self, request: ListBudgetsRequest, ctx: RequestContext[ListBudgetsRequest, ListBudgetsResponse], /) -> ListBudgetsResponse:
         """
         Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-        server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+        server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -345,8 +347,9 @@ class BudgetServiceSync(Protocol):
         Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
 
-        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+        A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+        queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+        have already finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -492,7 +495,7 @@ class BudgetServiceClientSync(ConnectClientSync):
     ) -> ListBudgetsResponse:
         """
         Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-        server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+        server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
         """
         return self.execute_unary(
             request=request,
@@ -519,8 +522,9 @@ class BudgetServiceClientSync(ConnectClientSync):
         Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
 
-        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+        A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+        queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+        have already finished.
         """
         return self.execute_unary(
             request=request,

@@ -76,7 +76,7 @@ class BudgetServiceServicer:
 
     def ListBudgets(self, request, context):
         """Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-        server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+        server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -86,8 +86,9 @@ class BudgetServiceServicer:
         """Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
         omit. If you raise a limit, the jobs that it was holding can run again.
 
-        A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-        tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+        A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+        queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+        have already finished.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

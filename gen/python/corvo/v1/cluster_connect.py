@@ -76,7 +76,7 @@ class ClusterService(Protocol):
 
     async def drain_node(self, request: DrainNodeRequest, ctx: RequestContext[DrainNodeRequest, DrainNodeResponse], /) -> DrainNodeResponse:
         """
-        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, even if the
         node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
         request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
         node, and with `WRONG_STATE` if all other voting nodes are drained.
@@ -98,7 +98,7 @@ class ClusterService(Protocol):
     async def quiet_worker(self, request: QuietWorkerRequest, ctx: RequestContext[QuietWorkerRequest, QuietWorkerResponse], /) -> QuietWorkerResponse:
         """
         Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
-        next heartbeat, and any fetch that it has waiting returns empty. The command survives server restarts. It stays in
+        next heartbeat, and its waiting fetch requests return no jobs. The command survives server restarts. It stays in
         effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is exiting.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -393,7 +393,7 @@ class ClusterServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> DrainNodeResponse:
         """
-        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, even if the
         node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
         request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
         node, and with `WRONG_STATE` if all other voting nodes are drained.
@@ -468,7 +468,7 @@ class ClusterServiceClient(ConnectClient):
     ) -> QuietWorkerResponse:
         """
         Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
-        next heartbeat, and any fetch that it has waiting returns empty. The command survives server restarts. It stays in
+        next heartbeat, and its waiting fetch requests return no jobs. The command survives server restarts. It stays in
         effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is exiting.
         """
         return await self.execute_unary(
@@ -572,7 +572,7 @@ class ClusterServiceSync(Protocol):
 
     def drain_node(self, request: DrainNodeRequest, ctx: RequestContext[DrainNodeRequest, DrainNodeResponse], /) -> DrainNodeResponse:
         """
-        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, even if the
         node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
         request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
         node, and with `WRONG_STATE` if all other voting nodes are drained.
@@ -594,7 +594,7 @@ class ClusterServiceSync(Protocol):
     def quiet_worker(self, request: QuietWorkerRequest, ctx: RequestContext[QuietWorkerRequest, QuietWorkerResponse], /) -> QuietWorkerResponse:
         """
         Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
-        next heartbeat, and any fetch that it has waiting returns empty. The command survives server restarts. It stays in
+        next heartbeat, and its waiting fetch requests return no jobs. The command survives server restarts. It stays in
         effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is exiting.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -887,7 +887,7 @@ class ClusterServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> DrainNodeResponse:
         """
-        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, even if the
         node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
         request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
         node, and with `WRONG_STATE` if all other voting nodes are drained.
@@ -962,7 +962,7 @@ class ClusterServiceClientSync(ConnectClientSync):
     ) -> QuietWorkerResponse:
         """
         Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
-        next heartbeat, and any fetch that it has waiting returns empty. The command survives server restarts. It stays in
+        next heartbeat, and its waiting fetch requests return no jobs. The command survives server restarts. It stays in
         effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is exiting.
         """
         return self.execute_unary(

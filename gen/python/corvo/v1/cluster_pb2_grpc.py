@@ -129,7 +129,7 @@ class ClusterServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DrainNode(self, request, context):
-        """Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+        """Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, even if the
         node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
         request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
         node, and with `WRONG_STATE` if all other voting nodes are drained.
@@ -154,7 +154,7 @@ class ClusterServiceServicer:
 
     def QuietWorker(self, request, context):
         """Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
-        next heartbeat, and any fetch that it has waiting returns empty. The command survives server restarts. It stays in
+        next heartbeat, and its waiting fetch requests return no jobs. The command survives server restarts. It stays in
         effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is exiting.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)

@@ -59,29 +59,30 @@ class JobService(Protocol):
     async def retry_job(self, request: RetryJobRequest, ctx: RequestContext[RetryJobRequest, RetryJobResponse], /) -> RetryJobResponse:
         """
         Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
-        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
-        holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
-        A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
-        child is dead or cancelled and its parent can still use its outcome.
+        scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
+        if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
+        approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
+        detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
         If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def cancel_job(self, request: CancelJobRequest, ctx: RequestContext[CancelJobRequest, CancelJobResponse], /) -> CancelJobResponse:
         """
-        Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
-        has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
-        Without `force`, the step functions that it is running are not interrupted.
-        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+        Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
+        budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
+        latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
+        you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
+        cancellation without `force` under any hold, but its handler runs only when the hold has ended.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def hold_job(self, request: HoldJobRequest, ctx: RequestContext[HoldJobRequest, HoldJobResponse], /) -> HoldJobResponse:
         """
-        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
-        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
+        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
+        has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
+        approval policy.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -363,11 +364,11 @@ class JobServiceClient(ConnectClient):
     ) -> RetryJobResponse:
         """
         Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
-        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
-        holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
-        A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
-        child is dead or cancelled and its parent can still use its outcome.
+        scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
+        if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
+        approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
+        detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
         If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         return await self.execute_unary(
@@ -391,11 +392,11 @@ class JobServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> CancelJobResponse:
         """
-        Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
-        has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
-        Without `force`, the step functions that it is running are not interrupted.
-        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+        Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
+        budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
+        latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
+        you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
+        cancellation without `force` under any hold, but its handler runs only when the hold has ended.
         """
         return await self.execute_unary(
             request=request,
@@ -418,8 +419,9 @@ class JobServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> HoldJobResponse:
         """
-        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
-        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
+        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
+        has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
+        approval policy.
         """
         return await self.execute_unary(
             request=request,
@@ -599,29 +601,30 @@ class JobServiceSync(Protocol):
     def retry_job(self, request: RetryJobRequest, ctx: RequestContext[RetryJobRequest, RetryJobResponse], /) -> RetryJobResponse:
         """
         Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
-        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
-        holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
-        A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
-        child is dead or cancelled and its parent can still use its outcome.
+        scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
+        if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
+        approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
+        detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
         If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def cancel_job(self, request: CancelJobRequest, ctx: RequestContext[CancelJobRequest, CancelJobResponse], /) -> CancelJobResponse:
         """
-        Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
-        has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
-        Without `force`, the step functions that it is running are not interrupted.
-        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+        Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
+        budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
+        latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
+        you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
+        cancellation without `force` under any hold, but its handler runs only when the hold has ended.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def hold_job(self, request: HoldJobRequest, ctx: RequestContext[HoldJobRequest, HoldJobResponse], /) -> HoldJobResponse:
         """
-        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
-        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
+        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
+        has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
+        approval policy.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -901,11 +904,11 @@ class JobServiceClientSync(ConnectClientSync):
     ) -> RetryJobResponse:
         """
         Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-        scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
-        `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
-        holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
-        A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
-        child is dead or cancelled and its parent can still use its outcome.
+        scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
+        `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
+        if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
+        approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
+        detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
         If the job has steps, `PreviewRetry` tells you which of them will run again.
         """
         return self.execute_unary(
@@ -929,11 +932,11 @@ class JobServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> CancelJobResponse:
         """
-        Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-        sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
-        has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
-        Without `force`, the step functions that it is running are not interrupted.
-        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+        Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
+        budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
+        latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
+        you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
+        cancellation without `force` under any hold, but its handler runs only when the hold has ended.
         """
         return self.execute_unary(
             request=request,
@@ -956,8 +959,9 @@ class JobServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> HoldJobResponse:
         """
-        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
-        a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
+        Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
+        has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
+        approval policy.
         """
         return self.execute_unary(
             request=request,

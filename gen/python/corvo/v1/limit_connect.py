@@ -45,9 +45,9 @@ class LimitService(Protocol):
     """
     async def put_limit(self, request: PutLimitRequest, ctx: RequestContext[PutLimitRequest, PutLimitResponse], /) -> PutLimitResponse:
         """
-        Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-        unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-        start, and does not stop running jobs.
+        Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+        resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+        start afterwards, and does not stop running jobs.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -85,8 +85,8 @@ class LimitService(Protocol):
 
     async def resume_limit_key(self, request: ResumeLimitKeyRequest, ctx: RequestContext[ResumeLimitKeyRequest, ResumeLimitKeyResponse], /) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-        limit lets the next job start immediately.
+        Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+        rate limit, so the next job can start immediately.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -250,9 +250,9 @@ class LimitServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> PutLimitResponse:
         """
-        Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-        unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-        start, and does not stop running jobs.
+        Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+        resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+        start afterwards, and does not stop running jobs.
         """
         return await self.execute_unary(
             request=request,
@@ -396,8 +396,8 @@ class LimitServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-        limit lets the next job start immediately.
+        Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+        rate limit, so the next job can start immediately.
         """
         return await self.execute_unary(
             request=request,
@@ -447,9 +447,9 @@ class LimitServiceSync(Protocol):
     """
     def put_limit(self, request: PutLimitRequest, ctx: RequestContext[PutLimitRequest, PutLimitResponse], /) -> PutLimitResponse:
         """
-        Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-        unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-        start, and does not stop running jobs.
+        Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+        resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+        start afterwards, and does not stop running jobs.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -487,8 +487,8 @@ class LimitServiceSync(Protocol):
 
     def resume_limit_key(self, request: ResumeLimitKeyRequest, ctx: RequestContext[ResumeLimitKeyRequest, ResumeLimitKeyResponse], /) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-        limit lets the next job start immediately.
+        Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+        rate limit, so the next job can start immediately.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -650,9 +650,9 @@ class LimitServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> PutLimitResponse:
         """
-        Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-        unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-        start, and does not stop running jobs.
+        Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+        resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+        start afterwards, and does not stop running jobs.
         """
         return self.execute_unary(
             request=request,
@@ -796,8 +796,8 @@ class LimitServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-        limit lets the next job start immediately.
+        Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+        rate limit, so the next job can start immediately.
         """
         return self.execute_unary(
             request=request,

@@ -86,9 +86,9 @@ class LimitServiceServicer:
     """
 
     def PutLimit(self, request, context):
-        """Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-        unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-        start, and does not stop running jobs.
+        """Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+        resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+        start afterwards, and does not stop running jobs.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -132,8 +132,8 @@ class LimitServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ResumeLimitKey(self, request, context):
-        """Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-        limit lets the next job start immediately.
+        """Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+        rate limit, so the next job can start immediately.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

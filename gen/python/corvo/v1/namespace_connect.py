@@ -58,9 +58,9 @@ class NamespaceService(Protocol):
 
     async def delete_namespace(self, request: DeleteNamespaceRequest, ctx: RequestContext[DeleteNamespaceRequest, DeleteNamespaceResponse], /) -> DeleteNamespaceResponse:
         """
-        Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-        rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-        new namespace. You cannot delete the `default` namespace.
+        Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+        Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+        a new namespace. You cannot delete the `default` namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -245,9 +245,9 @@ class NamespaceServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> DeleteNamespaceResponse:
         """
-        Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-        rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-        new namespace. You cannot delete the `default` namespace.
+        Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+        Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+        a new namespace. You cannot delete the `default` namespace.
         """
         return await self.execute_unary(
             request=request,
@@ -332,9 +332,9 @@ class NamespaceServiceSync(Protocol):
 
     def delete_namespace(self, request: DeleteNamespaceRequest, ctx: RequestContext[DeleteNamespaceRequest, DeleteNamespaceResponse], /) -> DeleteNamespaceResponse:
         """
-        Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-        rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-        new namespace. You cannot delete the `default` namespace.
+        Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+        Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+        a new namespace. You cannot delete the `default` namespace.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -517,9 +517,9 @@ class NamespaceServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> DeleteNamespaceResponse:
         """
-        Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-        rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-        new namespace. You cannot delete the `default` namespace.
+        Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+        Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+        a new namespace. You cannot delete the `default` namespace.
         """
         return self.execute_unary(
             request=request,

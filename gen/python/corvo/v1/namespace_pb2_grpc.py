@@ -86,9 +86,9 @@ class NamespaceServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def DeleteNamespace(self, request, context):
-        """Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-        rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-        new namespace. You cannot delete the `default` namespace.
+        """Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+        Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+        a new namespace. You cannot delete the `default` namespace.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

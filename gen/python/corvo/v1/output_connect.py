@@ -44,8 +44,8 @@ class OutputService(Protocol):
     """
     async def append_output(self, request: AppendOutputRequest, ctx: RequestContext[AppendOutputRequest, AppendOutputResponse], /) -> AppendOutputResponse:
         """
-        Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-        fails independently of the others, and the request is safe to retry.
+        Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+        or fails independently of the others, and the request is safe to retry.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -160,8 +160,8 @@ class OutputServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> AppendOutputResponse:
         """
-        Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-        fails independently of the others, and the request is safe to retry.
+        Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+        or fails independently of the others, and the request is safe to retry.
         """
         return await self.execute_unary(
             request=request,
@@ -234,8 +234,8 @@ class OutputServiceSync(Protocol):
     """
     def append_output(self, request: AppendOutputRequest, ctx: RequestContext[AppendOutputRequest, AppendOutputResponse], /) -> AppendOutputResponse:
         """
-        Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-        fails independently of the others, and the request is safe to retry.
+        Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+        or fails independently of the others, and the request is safe to retry.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -348,8 +348,8 @@ class OutputServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> AppendOutputResponse:
         """
-        Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-        fails independently of the others, and the request is safe to retry.
+        Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+        or fails independently of the others, and the request is safe to retry.
         """
         return self.execute_unary(
             request=request,

@@ -59,8 +59,8 @@ class OutputServiceServicer:
     """
 
     def AppendOutput(self, request, context):
-        """Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-        fails independently of the others, and the request is safe to retry.
+        """Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+        or fails independently of the others, and the request is safe to retry.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

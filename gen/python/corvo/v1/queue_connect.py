@@ -57,9 +57,9 @@ class QueueService(Protocol):
 
     async def list_waiting_steps(self, request: ListWaitingStepsRequest, ctx: RequestContext[ListWaitingStepsRequest, ListWaitingStepsResponse], /) -> ListWaitingStepsResponse:
         """
-        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-        does not need the search index.
+        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+        method does not need the search index.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -86,8 +86,8 @@ class QueueService(Protocol):
 
     async def clear_queue(self, request: ClearQueueRequest, ctx: RequestContext[ClearQueueRequest, ClearQueueResponse], /) -> ClearQueueResponse:
         """
-        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-        those that have recorded a step, and the child jobs that a step has enqueued.
+        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+        These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -139,8 +139,8 @@ class QueueService(Protocol):
 
     async def resume_queues(self, request: ResumeQueuesRequest, ctx: RequestContext[ResumeQueuesRequest, ResumeQueuesResponse], /) -> ResumeQueuesResponse:
         """
-        Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+        another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -459,9 +459,9 @@ class QueueServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> ListWaitingStepsResponse:
         """
-        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-        does not need the search index.
+        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+        method does not need the search index.
         """
         return await self.execute_unary(
             request=request,
@@ -557,8 +557,8 @@ class QueueServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ClearQueueResponse:
         """
-        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-        those that have recorded a step, and the child jobs that a step has enqueued.
+        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+        These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
         """
         return await self.execute_unary(
             request=request,
@@ -748,8 +748,8 @@ class QueueServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ResumeQueuesResponse:
         """
-        Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+        another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
         """
         return await self.execute_unary(
             request=request,
@@ -831,9 +831,9 @@ class QueueServiceSync(Protocol):
 
     def list_waiting_steps(self, request: ListWaitingStepsRequest, ctx: RequestContext[ListWaitingStepsRequest, ListWaitingStepsResponse], /) -> ListWaitingStepsResponse:
         """
-        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-        does not need the search index.
+        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+        method does not need the search index.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -860,8 +860,8 @@ class QueueServiceSync(Protocol):
 
     def clear_queue(self, request: ClearQueueRequest, ctx: RequestContext[ClearQueueRequest, ClearQueueResponse], /) -> ClearQueueResponse:
         """
-        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-        those that have recorded a step, and the child jobs that a step has enqueued.
+        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+        These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -913,8 +913,8 @@ class QueueServiceSync(Protocol):
 
     def resume_queues(self, request: ResumeQueuesRequest, ctx: RequestContext[ResumeQueuesRequest, ResumeQueuesResponse], /) -> ResumeQueuesResponse:
         """
-        Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+        another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1231,9 +1231,9 @@ class QueueServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> ListWaitingStepsResponse:
         """
-        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-        does not need the search index.
+        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+        method does not need the search index.
         """
         return self.execute_unary(
             request=request,
@@ -1329,8 +1329,8 @@ class QueueServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ClearQueueResponse:
         """
-        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-        those that have recorded a step, and the child jobs that a step has enqueued.
+        Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+        These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
         """
         return self.execute_unary(
             request=request,
@@ -1520,8 +1520,8 @@ class QueueServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ResumeQueuesResponse:
         """
-        Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+        another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
         """
         return self.execute_unary(
             request=request,

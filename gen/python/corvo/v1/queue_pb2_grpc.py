@@ -144,9 +144,9 @@ class QueueServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListWaitingSteps(self, request, context):
-        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-        with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-        does not need the search index.
+        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+        method does not need the search index.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -177,8 +177,8 @@ class QueueServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ClearQueue(self, request, context):
-        """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-        those that have recorded a step, and the child jobs that a step has enqueued.
+        """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+        These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -238,8 +238,8 @@ class QueueServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ResumeQueues(self, request, context):
-        """Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-        pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        """Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+        another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

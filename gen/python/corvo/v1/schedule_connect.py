@@ -48,7 +48,7 @@ class ScheduleService(Protocol):
         """
         Creates a schedule, or replaces the schedule that has the same name. Sending an unchanged schedule has no effect,
         and changing only its job or policies keeps its timing. If you change `cron` or `timezone`, or pause or resume the
-        schedule, its timing restarts from now, and any run that was waiting for its jitter or for the previous job is
+        schedule, its timing restarts from now. Any run that was waiting for its jitter or for the previous job is then
         skipped.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -60,8 +60,8 @@ class ScheduleService(Protocol):
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once it has been declared for a minute
-        without the newer version being declared.
+        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
+        and no worker has declared the newer version.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -99,7 +99,7 @@ class ScheduleService(Protocol):
 
     async def resume_schedule(self, request: ResumeScheduleRequest, ctx: RequestContext[ResumeScheduleRequest, ResumeScheduleResponse], /) -> ResumeScheduleResponse:
         """
-        Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+        Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the pause.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -295,7 +295,7 @@ class ScheduleServiceClient(ConnectClient):
         """
         Creates a schedule, or replaces the schedule that has the same name. Sending an unchanged schedule has no effect,
         and changing only its job or policies keeps its timing. If you change `cron` or `timezone`, or pause or resume the
-        schedule, its timing restarts from now, and any run that was waiting for its jitter or for the previous job is
+        schedule, its timing restarts from now. Any run that was waiting for its jitter or for the previous job is then
         skipped.
         """
         return await self.execute_unary(
@@ -324,8 +324,8 @@ class ScheduleServiceClient(ConnectClient):
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once it has been declared for a minute
-        without the newer version being declared.
+        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
+        and no worker has declared the newer version.
         """
         return await self.execute_unary(
             request=request,
@@ -469,7 +469,7 @@ class ScheduleServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ResumeScheduleResponse:
         """
-        Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+        Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the pause.
         """
         return await self.execute_unary(
             request=request,
@@ -546,7 +546,7 @@ class ScheduleServiceSync(Protocol):
         """
         Creates a schedule, or replaces the schedule that has the same name. Sending an unchanged schedule has no effect,
         and changing only its job or policies keeps its timing. If you change `cron` or `timezone`, or pause or resume the
-        schedule, its timing restarts from now, and any run that was waiting for its jitter or for the previous job is
+        schedule, its timing restarts from now. Any run that was waiting for its jitter or for the previous job is then
         skipped.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
@@ -558,8 +558,8 @@ class ScheduleServiceSync(Protocol):
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once it has been declared for a minute
-        without the newer version being declared.
+        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
+        and no worker has declared the newer version.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -597,7 +597,7 @@ class ScheduleServiceSync(Protocol):
 
     def resume_schedule(self, request: ResumeScheduleRequest, ctx: RequestContext[ResumeScheduleRequest, ResumeScheduleResponse], /) -> ResumeScheduleResponse:
         """
-        Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+        Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the pause.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -791,7 +791,7 @@ class ScheduleServiceClientSync(ConnectClientSync):
         """
         Creates a schedule, or replaces the schedule that has the same name. Sending an unchanged schedule has no effect,
         and changing only its job or policies keeps its timing. If you change `cron` or `timezone`, or pause or resume the
-        schedule, its timing restarts from now, and any run that was waiting for its jitter or for the previous job is
+        schedule, its timing restarts from now. Any run that was waiting for its jitter or for the previous job is then
         skipped.
         """
         return self.execute_unary(
@@ -820,8 +820,8 @@ class ScheduleServiceClientSync(ConnectClientSync):
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once it has been declared for a minute
-        without the newer version being declared.
+        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
+        and no worker has declared the newer version.
         """
         return self.execute_unary(
             request=request,
@@ -965,7 +965,7 @@ class ScheduleServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ResumeScheduleResponse:
         """
-        Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+        Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the pause.
         """
         return self.execute_unary(
             request=request,

@@ -100,7 +100,7 @@ class ScheduleServiceServicer:
     def PutSchedule(self, request, context):
         """Creates a schedule, or replaces the schedule that has the same name. Sending an unchanged schedule has no effect,
         and changing only its job or policies keeps its timing. If you change `cron` or `timezone`, or pause or resume the
-        schedule, its timing restarts from now, and any run that was waiting for its jitter or for the previous job is
+        schedule, its timing restarts from now. Any run that was waiting for its jitter or for the previous job is then
         skipped.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -113,8 +113,8 @@ class ScheduleServiceServicer:
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once it has been declared for a minute
-        without the newer version being declared.
+        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
+        and no worker has declared the newer version.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -158,7 +158,7 @@ class ScheduleServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ResumeSchedule(self, request, context):
-        """Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+        """Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the pause.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -44,8 +44,8 @@ class SchedulingService(Protocol):
     """
     async def set_group_weight(self, request: SetGroupWeightRequest, ctx: RequestContext[SetGroupWeightRequest, SetGroupWeightResponse], /) -> SetGroupWeightResponse:
         """
-        Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-        share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+        Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+        default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -73,9 +73,8 @@ class SchedulingService(Protocol):
 
     async def get_demand(self, request: GetDemandRequest, ctx: RequestContext[GetDemandRequest, GetDemandResponse], /) -> GetDemandResponse:
         """
-        Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-        queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-        a limit.
+        Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+        queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -198,8 +197,8 @@ class SchedulingServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SetGroupWeightResponse:
         """
-        Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-        share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+        Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+        default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
         """
         return await self.execute_unary(
             request=request,
@@ -298,9 +297,8 @@ class SchedulingServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> GetDemandResponse:
         """
-        Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-        queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-        a limit.
+        Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+        queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
         """
         return await self.execute_unary(
             request=request,
@@ -324,8 +322,8 @@ class SchedulingServiceSync(Protocol):
     """
     def set_group_weight(self, request: SetGroupWeightRequest, ctx: RequestContext[SetGroupWeightRequest, SetGroupWeightResponse], /) -> SetGroupWeightResponse:
         """
-        Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-        share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+        Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+        default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -353,9 +351,8 @@ class SchedulingServiceSync(Protocol):
 
     def get_demand(self, request: GetDemandRequest, ctx: RequestContext[GetDemandRequest, GetDemandResponse], /) -> GetDemandResponse:
         """
-        Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-        queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-        a limit.
+        Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+        queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -476,8 +473,8 @@ class SchedulingServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SetGroupWeightResponse:
         """
-        Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-        share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+        Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+        default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
         """
         return self.execute_unary(
             request=request,
@@ -576,9 +573,8 @@ class SchedulingServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> GetDemandResponse:
         """
-        Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-        queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-        a limit.
+        Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+        queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
         """
         return self.execute_unary(
             request=request,

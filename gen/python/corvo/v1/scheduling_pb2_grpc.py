@@ -69,8 +69,8 @@ class SchedulingServiceServicer:
     """
 
     def SetGroupWeight(self, request, context):
-        """Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-        share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+        """Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+        default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -102,9 +102,8 @@ class SchedulingServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def GetDemand(self, request, context):
-        """Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-        queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-        a limit.
+        """Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+        queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -58,26 +58,26 @@ class StepService(Protocol):
 
     async def preview_retry(self, request: PreviewRetryRequest, ctx: RequestContext[PreviewRetryRequest, PreviewRetryResponse], /) -> PreviewRetryResponse:
         """
-        Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
-        the response is empty.
+        Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
+        has not finished, the response is empty.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def signal_job(self, request: SignalJobRequest, ctx: RequestContext[SignalJobRequest, SignalJobResponse], /) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
-        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
+        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
-        name has room for up to 1,000 signals and 4 MiB.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
+        job can keep up to 1,000 signals and 4 MiB under one name.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def delete_signals(self, request: DeleteSignalsRequest, ctx: RequestContext[DeleteSignalsRequest, DeleteSignalsResponse], /) -> DeleteSignalsResponse:
         """
-        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
-        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
+        The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -251,9 +251,9 @@ class StepServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> PreviewRetryResponse:
         """
-        Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
-        the response is empty.
+        Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
+        has not finished, the response is empty.
         """
         return await self.execute_unary(
             request=request,
@@ -277,11 +277,11 @@ class StepServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
-        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
+        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
-        name has room for up to 1,000 signals and 4 MiB.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
+        job can keep up to 1,000 signals and 4 MiB under one name.
         """
         return await self.execute_unary(
             request=request,
@@ -304,8 +304,8 @@ class StepServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> DeleteSignalsResponse:
         """
-        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
-        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
+        The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
         """
         return await self.execute_unary(
             request=request,
@@ -342,26 +342,26 @@ class StepServiceSync(Protocol):
 
     def preview_retry(self, request: PreviewRetryRequest, ctx: RequestContext[PreviewRetryRequest, PreviewRetryResponse], /) -> PreviewRetryResponse:
         """
-        Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
-        the response is empty.
+        Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
+        has not finished, the response is empty.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def signal_job(self, request: SignalJobRequest, ctx: RequestContext[SignalJobRequest, SignalJobResponse], /) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
-        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
+        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
-        name has room for up to 1,000 signals and 4 MiB.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
+        job can keep up to 1,000 signals and 4 MiB under one name.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def delete_signals(self, request: DeleteSignalsRequest, ctx: RequestContext[DeleteSignalsRequest, DeleteSignalsResponse], /) -> DeleteSignalsResponse:
         """
-        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
-        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
+        The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -533,9 +533,9 @@ class StepServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> PreviewRetryResponse:
         """
-        Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
-        the response is empty.
+        Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
+        has not finished, the response is empty.
         """
         return self.execute_unary(
             request=request,
@@ -559,11 +559,11 @@ class StepServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
-        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
+        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
-        name has room for up to 1,000 signals and 4 MiB.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
+        job can keep up to 1,000 signals and 4 MiB under one name.
         """
         return self.execute_unary(
             request=request,
@@ -586,8 +586,8 @@ class StepServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> DeleteSignalsResponse:
         """
-        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
-        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+        Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
+        The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
         """
         return self.execute_unary(
             request=request,

@@ -85,28 +85,28 @@ class StepServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def PreviewRetry(self, request, context):
-        """Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
-        the response is empty.
+        """Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
+        has not finished, the response is empty.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SignalJob(self, request, context):
-        """Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
-        steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
+        """Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
+        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
         is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
-        name has room for up to 1,000 signals and 4 MiB.
+        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
+        job can keep up to 1,000 signals and 4 MiB under one name.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DeleteSignals(self, request, context):
-        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
-        request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
+        The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

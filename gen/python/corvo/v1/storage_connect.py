@@ -39,8 +39,8 @@ _GZIP_COMPRESSION = GzipCompression()
 
 class StorageService(Protocol):
     """
-    Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-    these settings and the disk space that the queue uses.
+    Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+    returns these settings and the disk space that the queue uses.
     """
     async def set_retention(self, request: SetRetentionRequest, ctx: RequestContext[SetRetentionRequest, SetRetentionResponse], /) -> SetRetentionResponse:
         """
@@ -58,8 +58,9 @@ class StorageService(Protocol):
 
     async def set_text_index(self, request: SetTextIndexRequest, ctx: RequestContext[SetTextIndexRequest, SetTextIndexResponse], /) -> SetTextIndexResponse:
         """
-        Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-        reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+        Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+        text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+        space.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -125,8 +126,8 @@ class StorageServiceASGIApplication(ConnectASGIApplication[StorageService]):
 
 class StorageServiceClient(ConnectClient):
     """
-    Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-    these settings and the disk space that the queue uses.
+    Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+    returns these settings and the disk space that the queue uses.
     """
     def __init__(
         self,
@@ -208,8 +209,9 @@ class StorageServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SetTextIndexResponse:
         """
-        Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-        reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+        Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+        text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+        space.
         """
         return await self.execute_unary(
             request=request,
@@ -227,8 +229,8 @@ class StorageServiceClient(ConnectClient):
 
 class StorageServiceSync(Protocol):
     """
-    Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-    these settings and the disk space that the queue uses.
+    Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+    returns these settings and the disk space that the queue uses.
     """
     def set_retention(self, request: SetRetentionRequest, ctx: RequestContext[SetRetentionRequest, SetRetentionResponse], /) -> SetRetentionResponse:
         """
@@ -246,8 +248,9 @@ class StorageServiceSync(Protocol):
 
     def set_text_index(self, request: SetTextIndexRequest, ctx: RequestContext[SetTextIndexRequest, SetTextIndexResponse], /) -> SetTextIndexResponse:
         """
-        Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-        reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+        Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+        text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+        space.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -311,8 +314,8 @@ class StorageServiceWSGIApplication(ConnectWSGIApplication):
 
 class StorageServiceClientSync(ConnectClientSync):
     """
-    Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-    these settings and the disk space that the queue uses.
+    Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+    returns these settings and the disk space that the queue uses.
     """
     def __init__(
         self,
@@ -394,8 +397,9 @@ class StorageServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SetTextIndexResponse:
         """
-        Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-        reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+        Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+        text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+        space.
         """
         return self.execute_unary(
             request=request,

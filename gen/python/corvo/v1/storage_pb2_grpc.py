@@ -26,8 +26,8 @@ if _version_not_supported:
 
 
 class StorageServiceStub:
-    """Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-    these settings and the disk space that the queue uses.
+    """Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+    returns these settings and the disk space that the queue uses.
     """
 
     def __init__(self, channel):
@@ -54,8 +54,8 @@ class StorageServiceStub:
 
 
 class StorageServiceServicer:
-    """Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-    these settings and the disk space that the queue uses.
+    """Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+    returns these settings and the disk space that the queue uses.
     """
 
     def SetRetention(self, request, context):
@@ -75,8 +75,9 @@ class StorageServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetTextIndex(self, request, context):
-        """Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-        reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+        """Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+        text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+        space.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -109,8 +110,8 @@ def add_StorageServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class StorageService:
-    """Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-    these settings and the disk space that the queue uses.
+    """Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+    returns these settings and the disk space that the queue uses.
     """
 
     @staticmethod

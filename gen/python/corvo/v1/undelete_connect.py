@@ -41,18 +41,18 @@ class UndeleteService(Protocol):
     """
     Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
     yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-    and each request concerns the one namespace that it selects.
+    and each request applies to a single namespace.
     """
     async def find_missing_jobs(self, request: FindMissingJobsRequest, ctx: RequestContext[FindMissingJobsRequest, FindMissingJobsResponse], /) -> FindMissingJobsResponse:
         """
-        Says which of a backup's jobs the server no longer has, and identifies the server's history.
+        Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def undelete_jobs(self, request: UndeleteJobsRequest, ctx: RequestContext[UndeleteJobsRequest, UndeleteJobsResponse], /) -> UndeleteJobsResponse:
         """
-        Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-        is still freeing the jobs of a cleared queue.
+        Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+        is still removing the jobs of a cleared queue.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -109,7 +109,7 @@ class UndeleteServiceClient(ConnectClient):
     """
     Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
     yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-    and each request concerns the one namespace that it selects.
+    and each request applies to a single namespace.
     """
     def __init__(
         self,
@@ -144,7 +144,7 @@ class UndeleteServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> FindMissingJobsResponse:
         """
-        Says which of a backup's jobs the server no longer has, and identifies the server's history.
+        Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
         """
         return await self.execute_unary(
             request=request,
@@ -168,8 +168,8 @@ class UndeleteServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> UndeleteJobsResponse:
         """
-        Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-        is still freeing the jobs of a cleared queue.
+        Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+        is still removing the jobs of a cleared queue.
         """
         return await self.execute_unary(
             request=request,
@@ -189,18 +189,18 @@ class UndeleteServiceSync(Protocol):
     """
     Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
     yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-    and each request concerns the one namespace that it selects.
+    and each request applies to a single namespace.
     """
     def find_missing_jobs(self, request: FindMissingJobsRequest, ctx: RequestContext[FindMissingJobsRequest, FindMissingJobsResponse], /) -> FindMissingJobsResponse:
         """
-        Says which of a backup's jobs the server no longer has, and identifies the server's history.
+        Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def undelete_jobs(self, request: UndeleteJobsRequest, ctx: RequestContext[UndeleteJobsRequest, UndeleteJobsResponse], /) -> UndeleteJobsResponse:
         """
-        Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-        is still freeing the jobs of a cleared queue.
+        Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+        is still removing the jobs of a cleared queue.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -255,7 +255,7 @@ class UndeleteServiceClientSync(ConnectClientSync):
     """
     Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
     yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-    and each request concerns the one namespace that it selects.
+    and each request applies to a single namespace.
     """
     def __init__(
         self,
@@ -290,7 +290,7 @@ class UndeleteServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> FindMissingJobsResponse:
         """
-        Says which of a backup's jobs the server no longer has, and identifies the server's history.
+        Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
         """
         return self.execute_unary(
             request=request,
@@ -314,8 +314,8 @@ class UndeleteServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> UndeleteJobsResponse:
         """
-        Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-        is still freeing the jobs of a cleared queue.
+        Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+        is still removing the jobs of a cleared queue.
         """
         return self.execute_unary(
             request=request,

@@ -28,7 +28,7 @@ if _version_not_supported:
 class UndeleteServiceStub:
     """Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
     yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-    and each request concerns the one namespace that it selects.
+    and each request applies to a single namespace.
     """
 
     def __init__(self, channel):
@@ -52,19 +52,19 @@ class UndeleteServiceStub:
 class UndeleteServiceServicer:
     """Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
     yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-    and each request concerns the one namespace that it selects.
+    and each request applies to a single namespace.
     """
 
     def FindMissingJobs(self, request, context):
-        """Says which of a backup's jobs the server no longer has, and identifies the server's history.
+        """Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def UndeleteJobs(self, request, context):
-        """Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-        is still freeing the jobs of a cleared queue.
+        """Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+        is still removing the jobs of a cleared queue.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -94,7 +94,7 @@ def add_UndeleteServiceServicer_to_server(servicer, server):
 class UndeleteService:
     """Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
     yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-    and each request concerns the one namespace that it selects.
+    and each request applies to a single namespace.
     """
 
     @staticmethod

@@ -101,8 +101,8 @@ class WebhookService(Protocol):
 
     async def set_callback_secret(self, request: SetCallbackSecretRequest, ctx: RequestContext[SetCallbackSecretRequest, SetCallbackSecretResponse], /) -> SetCallbackSecretResponse:
         """
-        Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-        callbacks, so let your endpoint accept both secrets first.
+        Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+        attempts of earlier callbacks, so make your endpoint accept both secrets first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -438,8 +438,8 @@ class WebhookServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SetCallbackSecretResponse:
         """
-        Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-        callbacks, so let your endpoint accept both secrets first.
+        Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+        attempts of earlier callbacks, so make your endpoint accept both secrets first.
         """
         return await self.execute_unary(
             request=request,
@@ -519,8 +519,8 @@ class WebhookServiceSync(Protocol):
 
     def set_callback_secret(self, request: SetCallbackSecretRequest, ctx: RequestContext[SetCallbackSecretRequest, SetCallbackSecretResponse], /) -> SetCallbackSecretResponse:
         """
-        Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-        callbacks, so let your endpoint accept both secrets first.
+        Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+        attempts of earlier callbacks, so make your endpoint accept both secrets first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -854,8 +854,8 @@ class WebhookServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SetCallbackSecretResponse:
         """
-        Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-        callbacks, so let your endpoint accept both secrets first.
+        Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+        attempts of earlier callbacks, so make your endpoint accept both secrets first.
         """
         return self.execute_unary(
             request=request,

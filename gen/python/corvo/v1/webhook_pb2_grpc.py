@@ -159,8 +159,8 @@ class WebhookServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SetCallbackSecret(self, request, context):
-        """Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-        callbacks, so let your endpoint accept both secrets first.
+        """Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+        attempts of earlier callbacks, so make your endpoint accept both secrets first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -21,7 +21,7 @@ export const retry = rpcCommand("retryJob", {
   examples: [`corvo retry ${exampleId}`, `corvo retry ${exampleId} --from-start --dry-run`, "corvo retry - < ids.txt"],
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result, errors and checkpoint. A scheduled or retrying job becomes pending immediately. A running job loses its lease and returns to the queue, so it can run twice at the same time. In scripts, use --if-state to retry only jobs in the states that you expect.",
-    "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, or has compensated for a failure, needs --from-step or --from-start. Steps that have completed or may have been undone then get new idempotency keys, so the command lists them and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
+    "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, rolled back, or compensated for a failure or cancellation needs --from-step or --from-start. Steps that have completed or may have been undone then get new idempotency keys, so the command lists them and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
     "A retried parent continues its child jobs, so retry the parent and not the child.",
     "A job that was rejected, or that finished while it was waiting for a decision, is held again until someone approves it.",
   ],

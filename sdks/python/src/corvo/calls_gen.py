@@ -609,7 +609,7 @@ class AccessBase(Calls):
                 not start or end with a dash.
             shard: The number of the shard that will store the namespace, starting at 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
-                the name was already placed in a different shard, for example by an earlier API key or job.
+                the name is already assigned to a different shard, for example by an earlier API key or job.
             restore: Brings back a deleted namespace of this name, with the jobs and secrets that it still
                 has. Its API keys work again, so never use this for a different tenant.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -623,9 +623,9 @@ class AccessBase(Calls):
         await self._change(request, namespace_pb2.CreateNamespaceResponse, request_id)
 
     async def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore
-        it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not
-        give its name to a new namespace. You cannot delete the `default` namespace.
+        """Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you
+        restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you
+        cannot reuse its name for a new namespace. You cannot delete the `default` namespace.
 
         Args:
             name: The name of the namespace.
@@ -710,8 +710,8 @@ class SearchBase(Calls):
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there
         are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
         compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
-        `limit` has not been reached. Words match in either case and without accents. The search reads the
-        payloads of queues that have no text index (see `set_text_index`).
+        `limit` has not been reached. Word matching ignores case and accents. The search reads the payloads of
+        queues that have no text index (see `set_text_index`).
 
         Args:
             text: The text to search for. The maximum length is 1,000 characters.
@@ -914,8 +914,8 @@ class BatchesBase(Calls):
         return result
 
     async def get(self, batch_id: str) -> BatchInfo:
-        """Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the
-        retention period has passed.
+        """Returns a batch with its job counts by outcome. A finished batch remains available until the retention
+        period has passed.
 
         Args:
             batch_id: The ID of the batch.
@@ -1021,7 +1021,7 @@ class BudgetsBase(Calls):
 
     async def list(self) -> builtins.list[BudgetInfo]:
         """Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-        server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+        server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
 
         Returns:
             The budgets, sorted by scope and then by target.
@@ -1079,8 +1079,8 @@ class Limits(Calls):
 
     async def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, patterns: Sequence[str] | None = None, request_id: str | None = None) -> LimitInfo:
         """Creates a limit, or changes the limit that has the same name. You can call this method at every startup,
-        because an unchanged limit has no effect and the settings of single keys are kept. A lower capacity
-        applies from the next start, and does not stop running jobs.
+        because resending an unchanged limit has no effect and per-key settings are kept. A lower capacity
+        applies to jobs that start afterwards, and does not stop running jobs.
 
         Args:
             name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and
@@ -1096,10 +1096,11 @@ class Limits(Calls):
                 allowed duration is 24 hours.
             burst: The most units that an idle key can save up and then use at once. The default is what
                 `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
-            patterns: The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every
-                job. This includes jobs that are already waiting or running, and queues that are created later. A
-                job that does not name the limit uses one unit of the empty key. To create or change a limit with
-                patterns, you also need the permission `queues:configure`. The list can have at most 25 items.
+            patterns: Applies the limit to every job in the queues that match these patterns, such as
+                `thumbnails.*`. This includes jobs that are already waiting or running, and queues that are
+                created later. A job that does not name the limit uses one unit of the empty key. To create or
+                change a limit with patterns, you also need the permission `queues:configure`. The list can have
+                at most 25 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1220,8 +1221,8 @@ class Limits(Calls):
         return result
 
     async def resume(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
-        """Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so
-        its rate limit lets the next job start immediately.
+        """Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the
+        key's rate limit, so the next job can start immediately.
 
         Args:
             name: The name of the limit.
@@ -1339,7 +1340,8 @@ class SchedulesBase(Calls):
         await self._change(request, schedule_pb2.PauseScheduleResponse, request_id)
 
     async def resume(self, name: str, *, request_id: str | None = None) -> None:
-        """Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+        """Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during
+        the pause.
 
         Args:
             name: The name of the schedule.
@@ -1548,8 +1550,8 @@ class Webhooks(Calls):
         return result
 
     async def set_callback_secret(self, secret: str, *, request_id: str | None = None) -> None:
-        """Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts
-        of earlier callbacks, so let your endpoint accept both secrets first.
+        """Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all
+        further attempts of earlier callbacks, so make your endpoint accept both secrets first.
 
         Args:
             secret: The new secret. Use `whsec_` followed by at least 24 random bytes in base64. The maximum
@@ -1575,9 +1577,9 @@ class ClientBase(Calls):
         return result
 
     async def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
-        """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
-        changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
-        has not finished, the response is empty.
+        """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
+        changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
+        For a job that has not finished, the response is empty.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -1668,7 +1670,7 @@ class ClientBase(Calls):
         each of them. This method does not need the search index.
 
         Args:
-            queue: Lists only the steps of this queue. By default, you get those of all queues.
+            queue: Lists only the steps of this queue. By default, you get the steps of all queues.
             limit: The maximum number of steps to return, from 1 to 1,000. The default is 100.
         """
         request = queue_pb2.ListWaitingStepsRequest(
@@ -1727,7 +1729,7 @@ class ClientBase(Calls):
 
     async def clear_queue(self, queue: str, *, include_workflows: bool | None = None, keep_delayed: bool | None = None, request_id: str | None = None) -> ClearResult:
         """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have
-        started: those that have recorded a step, and the child jobs that a step has enqueued.
+        started. These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 
         Args:
             queue: The name of the queue.
@@ -1849,7 +1851,7 @@ class ClientBase(Calls):
         Args:
             pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
             note: An explanation of why you are pausing the queues. It appears in the audit log and in the
-                explanations of their jobs. The maximum length is 256 characters.
+                explanation of why a job is not running. The maximum length is 256 characters.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1865,8 +1867,9 @@ class ClientBase(Calls):
         return result
 
     async def resume_queues(self, pattern: str, *, request_id: str | None = None) -> ResumeQueuesResult:
-        """Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another
-        pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        """Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its
+        name or by another pattern. If this pattern is not paused, but some of its queues are, the request fails
+        with `WRONG_STATE`.
 
         Args:
             pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
@@ -1947,7 +1950,7 @@ class ClientBase(Calls):
 
     async def quiet_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
         """Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
-        with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
+        with its next heartbeat, and its waiting fetch requests return no jobs. The command survives server
         restarts. It stays in effect for 7 days, unless you call `resume_worker` or the worker reports that it is
         exiting.
 
@@ -1994,44 +1997,47 @@ class ClientBase(Calls):
 
     async def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-        back, and a scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect.
-        The request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a
-        question, and with `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or
-        that finished while it was waiting for a decision, is held again. A job's calls continue their child
-        jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or
+        back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
+        request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
+        fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that
+        finished while it was waiting for approval, is held again. Steps that called child jobs resume the same
+        children. Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or
         cancelled and its parent can still use its outcome. If the job has steps, `preview_retry` tells you which
         of them will run again.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. Their functions get new idempotency keys as with
-                `from_start`. You need `force` if the retry keeps work that the removed steps may have undone. By
-                default, a job continues after its completed steps, and a job with steps that has completed or
-                compensated for a failure is rejected with `WRONG_STATE`.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. A
-                function gets a new idempotency key if it has completed, or if the handler went on with further
-                steps after its failure or cancellation.
+                records of all steps that followed it. The removed steps get new idempotency keys by the same
+                rule as with `from_start`. You need `force` if the retry keeps work that the removed steps may
+                have undone. By default, a job continues after its completed steps. That default fails with
+                `WRONG_STATE` if a job with steps has completed, rolled back, or compensated for a failure or
+                cancellation.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. A step
+                gets a new idempotency key if its function has completed, or if the handler ran further steps
+                after the function failed or was cancelled.
             keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
-                runs again, and not those that followed it. Without it, the job continues after its recorded
-                steps even if it has completed or compensated. If the named step is a call that has not
-                completed, it continues its child instead of starting a new one. You need the permission
-                `jobs:approve`, because the records that are kept can contradict the new result.
+                runs again, and later steps do not. Without `from_step`, the job continues after its recorded
+                steps even if it has completed, or has compensated for a failure or cancellation. If the named
+                step called a child job and has not completed, it resumes that child instead of starting a new
+                child. You need the permission `jobs:approve`, because the records that are kept can contradict
+                the new result.
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
-                `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
-                failed. By itself, it continues a rollback without the children that have not undone their steps,
-                and skips the undos of their calls. Set it only if nothing is left to undo, or if you have undone
-                it in another way. With `from_step`, it also confirms that none of the kept steps was undone. You
-                need the permission `jobs:approve`.
+                `from_start` or `from_step`, that work is repeated. For example, a card whose refund failed can
+                be charged again. Without those options, `force` continues a rollback although some child jobs
+                have not undone their steps. It skips the undos of the steps that called those children. Set
+                `force` only if nothing is left to undo, or if you have undone it in another way. With
+                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
+                `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
-                otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
-                has just completed. If you list `active`, a running job is taken from its worker, and can start
-                again before its handler has stopped. The list can have at most 16 items.
+                otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
+                that has just completed. If you list `active`, a running job is taken from its worker, and can
+                start again before its handler has stopped. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
-            Why the job is held after the retry. It then runs only when that hold has ended, for example
+            Why the job is held after the retry. The job runs only when that hold has ended, for example
             through `approve`. The field is empty if the job is not held.
         """
         request = job_pb2.RetryJobRequest(
@@ -2047,25 +2053,26 @@ class ClientBase(Calls):
         return result
 
     async def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
-        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
-        failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
-        the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
-        them, unless you set `force`. Without `force`, the step functions that it is running are not interrupted.
-        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+        """Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
+        question, a budget or its failure in a sequence. If the job is running, its worker finds out with the
+        next heartbeat at the latest. A job that has recorded steps stays unfinished until its handler has had
+        the chance to undo them, unless you set `force`. Without `force`, running step functions are not
+        interrupted. A job with recorded steps accepts a cancellation without `force` under any hold, but its
+        handler runs only when the hold has ended.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            force: Stops a job with steps and its children at once. By default its handler receives the
-                cancellation first, so that it can undo its steps.
+            force: Immediately stops a job that has steps, along with its children. By default its handler
+                receives the cancellation first, so that it can undo its steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
-            `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without
-            steps is cancelled immediately all the same. A job with steps finishes once its handler has
-            undone them.
+            `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job
+            without steps is cancelled immediately, even if the status is `cancelling`. A job with steps
+            finishes once its handler has undone them.
         """
         request = job_pb2.CancelJobRequest(
             job_id=job_ref_text(job_id),
@@ -2078,8 +2085,8 @@ class ClientBase(Calls):
 
     async def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-        already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
-        a policy's.
+        already has a hold that needs a reviewer's decision and survives a retry, such as a hold from another
+        operator or an approval policy.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -2247,9 +2254,9 @@ class ClientBase(Calls):
         return result
 
     async def set_group_weight(self, name: str, group: str, weight: int, *, request_id: str | None = None) -> None:
-        """Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three
-        times the share of a group with the default weight of 1. The change also applies to jobs that are already
-        waiting.
+        """Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group
+        with the default weight of 1, while both have jobs waiting. The change also applies to jobs that are
+        already waiting.
 
         Args:
             name: The name of the queue.
@@ -2289,8 +2296,8 @@ class ClientBase(Calls):
 
         Args:
             name: The name of the queue.
-            ageing: The waiting time in seconds that makes up for one level of priority. Send 0 to turn
-                ageing off. The longest allowed duration is 366 days.
+            ageing: How long a job must wait to gain one priority level in seconds. Send 0 to turn ageing
+                off. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -2319,14 +2326,14 @@ class ClientBase(Calls):
         return result
 
     async def demand(self, queues: Sequence[str], *, max: int | None = None) -> Demand:
-        """Returns how many jobs are running or could start right now. Scale your workers on this figure and not on
-        the queue's length, because it leaves out the jobs that more workers would not help, such as jobs that
-        are waiting for a limit.
+        """Returns how many jobs are running or could start right now. Scale your workers on this figure instead of
+        the queue's length. It leaves out the jobs that more workers would not help, such as jobs that are
+        waiting for a limit.
 
         Args:
             queues: The queues to count, from 1 to 100. A queue that does not exist counts as 0.
-            max: The most jobs with limits or a group that `runnable` counts, up to 10,000. The default is
-                1,000.
+            max: Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The
+                default is 1,000.
         """
         request = scheduling_pb2.GetDemandRequest(
             queues=[item for item in convert.items("queues", queues)],
@@ -2349,9 +2356,9 @@ class ClientBase(Calls):
                 seconds. The longest allowed duration is 36,600 days.
             cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted after one to
                 three seconds. The longest allowed duration is 36,600 days.
-            max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above it, the
-                oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the
-                limit. The largest allowed value is 9,007,199,254,740,991.
+            max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above this
+                limit, the oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to
+                remove the limit. The largest allowed value is 9,007,199,254,740,991.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -2380,8 +2387,8 @@ class ClientBase(Calls):
 
     async def set_text_index(self, queue: str, enabled: bool, *, request_id: str | None = None) -> None:
         """Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a
-        search for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU
-        time and disk space.
+        search for text reads the payloads, which is slow for very large queues. With the index, each job costs
+        more CPU time and disk space.
 
         Args:
             queue: The name of the queue.
@@ -2683,7 +2690,7 @@ class SyncAccessBase(SyncCalls):
                 not start or end with a dash.
             shard: The number of the shard that will store the namespace, starting at 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
-                the name was already placed in a different shard, for example by an earlier API key or job.
+                the name is already assigned to a different shard, for example by an earlier API key or job.
             restore: Brings back a deleted namespace of this name, with the jobs and secrets that it still
                 has. Its API keys work again, so never use this for a different tenant.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
@@ -2692,9 +2699,9 @@ class SyncAccessBase(SyncCalls):
         return run(self._calls.create_namespace(name, shard=shard, restore=restore, request_id=request_id))
 
     def delete_namespace(self, name: str, *, request_id: str | None = None) -> None:
-        """Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore
-        it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not
-        give its name to a new namespace. You cannot delete the `default` namespace.
+        """Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you
+        restore it. Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you
+        cannot reuse its name for a new namespace. You cannot delete the `default` namespace.
 
         Args:
             name: The name of the namespace.
@@ -2757,8 +2764,8 @@ class SyncSearchBase(SyncCalls):
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there
         are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
         compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
-        `limit` has not been reached. Words match in either case and without accents. The search reads the
-        payloads of queues that have no text index (see `set_text_index`).
+        `limit` has not been reached. Word matching ignores case and accents. The search reads the payloads of
+        queues that have no text index (see `set_text_index`).
 
         Args:
             text: The text to search for. The maximum length is 1,000 characters.
@@ -2894,8 +2901,8 @@ class SyncBatchesBase(SyncCalls):
         return run(self._calls.seal(batch_id, request_id=request_id))
 
     def get(self, batch_id: str) -> BatchInfo:
-        """Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the
-        retention period has passed.
+        """Returns a batch with its job counts by outcome. A finished batch remains available until the retention
+        period has passed.
 
         Args:
             batch_id: The ID of the batch.
@@ -2961,7 +2968,7 @@ class SyncBudgetsBase(SyncCalls):
 
     def list(self) -> builtins.list[BudgetInfo]:
         """Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-        server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+        server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
 
         Returns:
             The budgets, sorted by scope and then by target.
@@ -3006,8 +3013,8 @@ class SyncLimits(SyncCalls):
 
     def put(self, name: str, *, queues: Sequence[str] | None = None, concurrency: int | None = None, rate: int | None = None, period: Duration | None = None, burst: int | None = None, patterns: Sequence[str] | None = None, request_id: str | None = None) -> LimitInfo:
         """Creates a limit, or changes the limit that has the same name. You can call this method at every startup,
-        because an unchanged limit has no effect and the settings of single keys are kept. A lower capacity
-        applies from the next start, and does not stop running jobs.
+        because resending an unchanged limit has no effect and per-key settings are kept. A lower capacity
+        applies to jobs that start afterwards, and does not stop running jobs.
 
         Args:
             name: The name of the limit, which can contain up to 64 letters, digits, dots, dashes and
@@ -3023,10 +3030,11 @@ class SyncLimits(SyncCalls):
                 allowed duration is 24 hours.
             burst: The most units that an idle key can save up and then use at once. The default is what
                 `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
-            patterns: The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every
-                job. This includes jobs that are already waiting or running, and queues that are created later. A
-                job that does not name the limit uses one unit of the empty key. To create or change a limit with
-                patterns, you also need the permission `queues:configure`. The list can have at most 25 items.
+            patterns: Applies the limit to every job in the queues that match these patterns, such as
+                `thumbnails.*`. This includes jobs that are already waiting or running, and queues that are
+                created later. A job that does not name the limit uses one unit of the empty key. To create or
+                change a limit with patterns, you also need the permission `queues:configure`. The list can have
+                at most 25 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3107,8 +3115,8 @@ class SyncLimits(SyncCalls):
         return run(self._calls.pause(name, key, duration=duration, request_id=request_id))
 
     def resume(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
-        """Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so
-        its rate limit lets the next job start immediately.
+        """Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the
+        key's rate limit, so the next job can start immediately.
 
         Args:
             name: The name of the limit.
@@ -3190,7 +3198,8 @@ class SyncSchedulesBase(SyncCalls):
         return run(self._calls.pause(name, request_id=request_id))
 
     def resume(self, name: str, *, request_id: str | None = None) -> None:
-        """Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+        """Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during
+        the pause.
 
         Args:
             name: The name of the schedule.
@@ -3341,8 +3350,8 @@ class SyncWebhooks(SyncCalls):
         return run(self._calls.callback_secret(request_id=request_id))
 
     def set_callback_secret(self, secret: str, *, request_id: str | None = None) -> None:
-        """Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts
-        of earlier callbacks, so let your endpoint accept both secrets first.
+        """Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all
+        further attempts of earlier callbacks, so make your endpoint accept both secrets first.
 
         Args:
             secret: The new secret. Use `whsec_` followed by at least 24 random bytes in base64. The maximum
@@ -3363,9 +3372,9 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.server_info())
 
     def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
-        """Lists the steps that `retry` would run again with the same options, and those that it would keep. It
-        changes nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that
-        has not finished, the response is empty.
+        """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
+        changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
+        For a job that has not finished, the response is empty.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -3427,7 +3436,7 @@ class SyncClientBase(SyncCalls):
         each of them. This method does not need the search index.
 
         Args:
-            queue: Lists only the steps of this queue. By default, you get those of all queues.
+            queue: Lists only the steps of this queue. By default, you get the steps of all queues.
             limit: The maximum number of steps to return, from 1 to 1,000. The default is 100.
         """
         return run(self._calls.waiting_steps(queue=queue, limit=limit))
@@ -3470,7 +3479,7 @@ class SyncClientBase(SyncCalls):
 
     def clear_queue(self, queue: str, *, include_workflows: bool | None = None, keep_delayed: bool | None = None, request_id: str | None = None) -> ClearResult:
         """Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have
-        started: those that have recorded a step, and the child jobs that a step has enqueued.
+        started. These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 
         Args:
             queue: The name of the queue.
@@ -3561,7 +3570,7 @@ class SyncClientBase(SyncCalls):
         Args:
             pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
             note: An explanation of why you are pausing the queues. It appears in the audit log and in the
-                explanations of their jobs. The maximum length is 256 characters.
+                explanation of why a job is not running. The maximum length is 256 characters.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3571,8 +3580,9 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.pause_queues(pattern, note=note, request_id=request_id))
 
     def resume_queues(self, pattern: str, *, request_id: str | None = None) -> ResumeQueuesResult:
-        """Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another
-        pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+        """Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its
+        name or by another pattern. If this pattern is not paused, but some of its queues are, the request fails
+        with `WRONG_STATE`.
 
         Args:
             pattern: A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
@@ -3626,7 +3636,7 @@ class SyncClientBase(SyncCalls):
 
     def quiet_worker(self, worker_id: str, *, request_id: str | None = None) -> None:
         """Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command
-        with its next heartbeat, and any fetch that it has waiting returns empty. The command survives server
+        with its next heartbeat, and its waiting fetch requests return no jobs. The command survives server
         restarts. It stays in effect for 7 days, unless you call `resume_worker` or the worker reports that it is
         exiting.
 
@@ -3664,75 +3674,79 @@ class SyncClientBase(SyncCalls):
 
     def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-        back, and a scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect.
-        The request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a
-        question, and with `ALREADY_EXISTS` if another job now holds its unique key. A job that was rejected, or
-        that finished while it was waiting for a decision, is held again. A job's calls continue their child
-        jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or
+        back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
+        request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
+        fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that
+        finished while it was waiting for approval, is held again. Steps that called child jobs resume the same
+        children. Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or
         cancelled and its parent can still use its outcome. If the job has steps, `preview_retry` tells you which
         of them will run again.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. Their functions get new idempotency keys as with
-                `from_start`. You need `force` if the retry keeps work that the removed steps may have undone. By
-                default, a job continues after its completed steps, and a job with steps that has completed or
-                compensated for a failure is rejected with `WRONG_STATE`.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. A
-                function gets a new idempotency key if it has completed, or if the handler went on with further
-                steps after its failure or cancellation.
+                records of all steps that followed it. The removed steps get new idempotency keys by the same
+                rule as with `from_start`. You need `force` if the retry keeps work that the removed steps may
+                have undone. By default, a job continues after its completed steps. That default fails with
+                `WRONG_STATE` if a job with steps has completed, rolled back, or compensated for a failure or
+                cancellation.
+            from_start: Runs a finished job again from the beginning, by removing all of its steps. A step
+                gets a new idempotency key if its function has completed, or if the handler ran further steps
+                after the function failed or was cancelled.
             keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
-                runs again, and not those that followed it. Without it, the job continues after its recorded
-                steps even if it has completed or compensated. If the named step is a call that has not
-                completed, it continues its child instead of starting a new one. You need the permission
-                `jobs:approve`, because the records that are kept can contradict the new result.
+                runs again, and later steps do not. Without `from_step`, the job continues after its recorded
+                steps even if it has completed, or has compensated for a failure or cancellation. If the named
+                step called a child job and has not completed, it resumes that child instead of starting a new
+                child. You need the permission `jobs:approve`, because the records that are kept can contradict
+                the new result.
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
-                `from_start` or `from_step`, that work is repeated, which can charge a card whose refund has
-                failed. By itself, it continues a rollback without the children that have not undone their steps,
-                and skips the undos of their calls. Set it only if nothing is left to undo, or if you have undone
-                it in another way. With `from_step`, it also confirms that none of the kept steps was undone. You
-                need the permission `jobs:approve`.
+                `from_start` or `from_step`, that work is repeated. For example, a card whose refund failed can
+                be charged again. Without those options, `force` continues a rollback although some child jobs
+                have not undone their steps. It skips the undos of the steps that called those children. Set
+                `force` only if nothing is left to undo, or if you have undone it in another way. With
+                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
+                `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
-                otherwise. For example, `scheduled` keeps a second click on "Send now" from repeating a job that
-                has just completed. If you list `active`, a running job is taken from its worker, and can start
-                again before its handler has stopped. The list can have at most 16 items.
+                otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
+                that has just completed. If you list `active`, a running job is taken from its worker, and can
+                start again before its handler has stopped. The list can have at most 16 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
-            Why the job is held after the retry. It then runs only when that hold has ended, for example
+            Why the job is held after the retry. The job runs only when that hold has ended, for example
             through `approve`. The field is empty if the job is not held.
         """
         return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force, if_state=if_state, request_id=request_id))
 
     def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
-        """Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its
-        failure in a sequence is holding. If the job is running, its worker finds out with the next heartbeat at
-        the latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo
-        them, unless you set `force`. Without `force`, the step functions that it is running are not interrupted.
-        You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+        """Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
+        question, a budget or its failure in a sequence. If the job is running, its worker finds out with the
+        next heartbeat at the latest. A job that has recorded steps stays unfinished until its handler has had
+        the chance to undo them, unless you set `force`. Without `force`, running step functions are not
+        interrupted. A job with recorded steps accepts a cancellation without `force` under any hold, but its
+        handler runs only when the hold has ended.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            force: Stops a job with steps and its children at once. By default its handler receives the
-                cancellation first, so that it can undo its steps.
+            force: Immediately stops a job that has steps, along with its children. By default its handler
+                receives the cancellation first, so that it can undo its steps.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
-            `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without
-            steps is cancelled immediately all the same. A job with steps finishes once its handler has
-            undone them.
+            `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job
+            without steps is cancelled immediately, even if the status is `cancelling`. A job with steps
+            finishes once its handler has undone them.
         """
         return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
 
     def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-        already has a hold that only a decision can end and that outlasts a retry, such as another operator's or
-        a policy's.
+        already has a hold that needs a reviewer's decision and survives a retry, such as a hold from another
+        operator or an approval policy.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -3854,9 +3868,9 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.create_job_token(job_id, ttl=ttl, logs=logs, questions=questions, signals=signals))
 
     def set_group_weight(self, name: str, group: str, weight: int, *, request_id: str | None = None) -> None:
-        """Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three
-        times the share of a group with the default weight of 1. The change also applies to jobs that are already
-        waiting.
+        """Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group
+        with the default weight of 1, while both have jobs waiting. The change also applies to jobs that are
+        already waiting.
 
         Args:
             name: The name of the queue.
@@ -3887,8 +3901,8 @@ class SyncClientBase(SyncCalls):
 
         Args:
             name: The name of the queue.
-            ageing: The waiting time in seconds that makes up for one level of priority. Send 0 to turn
-                ageing off. The longest allowed duration is 366 days.
+            ageing: How long a job must wait to gain one priority level in seconds. Send 0 to turn ageing
+                off. The longest allowed duration is 366 days.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -3906,14 +3920,14 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.groups(name, group=group, limit=limit))
 
     def demand(self, queues: Sequence[str], *, max: int | None = None) -> Demand:
-        """Returns how many jobs are running or could start right now. Scale your workers on this figure and not on
-        the queue's length, because it leaves out the jobs that more workers would not help, such as jobs that
-        are waiting for a limit.
+        """Returns how many jobs are running or could start right now. Scale your workers on this figure instead of
+        the queue's length. It leaves out the jobs that more workers would not help, such as jobs that are
+        waiting for a limit.
 
         Args:
             queues: The queues to count, from 1 to 100. A queue that does not exist counts as 0.
-            max: The most jobs with limits or a group that `runnable` counts, up to 10,000. The default is
-                1,000.
+            max: Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The
+                default is 1,000.
         """
         return run(self._calls.demand(queues, max=max))
 
@@ -3930,9 +3944,9 @@ class SyncClientBase(SyncCalls):
                 seconds. The longest allowed duration is 36,600 days.
             cancelled: How long cancelled jobs are kept in seconds. With 0, they are deleted after one to
                 three seconds. The longest allowed duration is 36,600 days.
-            max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above it, the
-                oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to remove the
-                limit. The largest allowed value is 9,007,199,254,740,991.
+            max_bytes: The most disk space that the queue's finished jobs may use, in bytes. Above this
+                limit, the oldest finished jobs are deleted early. Unfinished jobs are never deleted. Send 0 to
+                remove the limit. The largest allowed value is 9,007,199,254,740,991.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -3951,8 +3965,8 @@ class SyncClientBase(SyncCalls):
 
     def set_text_index(self, queue: str, enabled: bool, *, request_id: str | None = None) -> None:
         """Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a
-        search for text reads the payloads, which is slow for very large queues. With it, each job costs more CPU
-        time and disk space.
+        search for text reads the payloads, which is slow for very large queues. With the index, each job costs
+        more CPU time and disk space.
 
         Args:
             queue: The name of the queue.

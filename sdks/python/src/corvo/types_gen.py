@@ -83,8 +83,9 @@ EventType = Literal["enqueued", "started", "completed", "failed", "retried", "ca
 `queue_paused`.
 """
 CancelStatus = Literal["cancelled", "cancelling"]
-"""`cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is cancelled
-immediately all the same. A job with steps finishes once its handler has undone them.
+"""`cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without steps is
+cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler has undone
+them.
 """
 Priority = Literal["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]
 """The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
@@ -96,8 +97,9 @@ OnExceed = Literal["hold", "reject", "alert_only"]
 """
 BulkAction = Literal["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]
 """The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-`reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were
-selected or previewed. They never answer a question or grant a reservation.
+`reject`. The actions `approve` and `reject` apply to the first hold that each job lists, and skip jobs that were
+held again after they were selected or previewed. They never answer a step's question or grant a budget
+reservation.
 """
 
 
@@ -111,7 +113,7 @@ class ServerInfo:
         payload_bytes_max: The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If
             it is 0, only the 16 MiB limit on requests applies.
         features: The optional features that the server supports, such as `flow`, `time_limit` and
-            `watch_leases`. An older server would ignore the options of a feature that it does not list.
+            `watch_leases`. If an older server does not list a feature, it ignores that feature's options.
     """
 
     server_version: str
@@ -158,9 +160,9 @@ class PreviewedStep:
         kind: What the step does.
         state: The step's state before the retry.
         new_key: True if the step's function gets a new idempotency key, so that other services perform its
-            action a second time. That is so if it has completed, or if the handler went on with further steps
-            after its failure or cancellation. For a call, it is true if a new child starts, and false if the
-            call continues its child.
+            action a second time. This happens if the function has completed, or if the handler ran further steps
+            after the function failed or was cancelled. For a call, it is true if a new child starts, and false
+            if the call continues its child.
     """
 
     name: str
@@ -196,9 +198,9 @@ class Explanation:
             minute. It is 0 if none started or if there is not enough data yet.
         estimated_start_at: When the job should start if the queue keeps its current pace and nothing else
             blocks the job. It is not set if no estimate is possible.
-        root_cause: Where the waiting ends, if the job waits for a child, a dependency or an earlier job of
-            its sequence. Of several such jobs, it names one that needs someone to act. It is not set in a
-            deadlock, or if you cannot access that job's queue.
+        root_cause: The job that ultimately blocks this job, if this job waits for a child, a dependency or
+            an earlier job of its sequence. If several jobs block it, Corvo prefers one that needs someone to
+            act. The field is not set in a deadlock, or if you cannot access the blocking job's queue.
     """
 
     job_id: str
@@ -286,14 +288,14 @@ def decode_wait_reason(message: explain_pb2.ExplainReason) -> WaitReason:
 
 @dataclass(frozen=True, slots=True)
 class RootCause:
-    """The job at the end of a chain of waits, and why that job has not finished.
+    """The job that ultimately blocks the explained job, and why it has not finished.
 
     Attributes:
-        job_id: The ID of that job.
-        queue: The queue that it belongs to.
-        reason: Its most important reason, with a remedy if there is one.
-        via_job_ids: The IDs of the first 10 jobs between the explained job and that job, each of which waits
-            for the next.
+        job_id: The ID of the blocking job.
+        queue: The blocking job's queue.
+        reason: The main reason why the blocking job has not finished, with a remedy if there is one.
+        via_job_ids: The IDs of the first 10 jobs between the explained job and the blocking job, each of
+            which waits for the next.
     """
 
     job_id: str
@@ -346,11 +348,11 @@ class QueueInfo:
         why: Why the job at the front of the queue is not starting. It is not set if nothing is blocking the
             queue.
         max_group_depth: The maximum number of unfinished jobs in each group. It is 0 if there is no limit.
-        ageing: The waiting time in seconds that makes up for one level of priority. It is 0 if ageing is
-            off.
+        ageing: How long a job must wait to gain one priority level in seconds. It is 0 if ageing is off.
         retention: The queue's own retention settings. It is not set if the server's defaults apply.
         text_index: True if the words in the queue's payloads are indexed for search.
-        unfinished_bytes: The disk space that the large values of unfinished jobs use on each node, in bytes.
+        unfinished_bytes: The disk space that unfinished jobs' large payloads, checkpoints and results use on
+            each node, in bytes.
         finished_bytes: The disk space that finished jobs use on each node, in bytes.
         suspended: The number of jobs that are suspended until a step finishes. Each of them also counts as
             `scheduled` or `held`.
@@ -640,8 +642,8 @@ class ClusterStatus:
             node is not responding. `read_only` means that new jobs are rejected because disk or memory is full.
             `no_leader` means that the cluster has no leader. `copying` means that this node is copying data from
             the leader, and `starting` means that it is not ready yet. `frozen` means that all writes are
-            rejected, because the server runs with `--inspect` or another server has restored its backup and
-            taken its place.
+            rejected, because the server runs with `--inspect` or has been replaced by a server that was restored
+            from its backup.
         leader_id: The name of the leader. It is None if no leader is known.
         leader_addr: The leader's Raft address. It is empty for a standalone server.
         node_id: The name of the node that answered this request.
@@ -682,8 +684,8 @@ class ClusterStatus:
             With several shards, this is the lowest level of any shard.
         disk_usage: What uses the space in this node's data directory, for all shards together. It is
             returned only if you have access to all queues in the `default` namespace.
-        default_retention: The retention flags that are in effect. If the nodes have different flags, these
-            are the values that keep the most jobs. The durations apply to queues that do not set their own, and
+        default_retention: The retention flags that are in effect. If the nodes have different flags, the
+            values that keep the most jobs apply. The durations apply to queues that do not set their own, and
             `max_bytes` limits the finished jobs of all queues together.
         setting_differences: The flags that should be equal on all nodes, but are not. They are returned only
             if you have access to all queues in the `default` namespace.
@@ -825,18 +827,18 @@ class NodeInfo:
         engine_level_max: The highest version of the job-processing rules (the engine level) that the node
             supports.
         behind: True if the node is reachable, but is still starting or has not caught up with the leader.
-        certificate_expires_at: When the node's TLS certificate expires. If another certificate of its chain
-            or all authorities in `--tls-client-ca` expire earlier, this is that time. It is not set if the node
-            does not use TLS.
+        certificate_expires_at: When the node's TLS certificate expires. You get an earlier time if another
+            certificate in the chain expires first, or if all certificate authorities in `--tls-client-ca` do.
+            The field is not set if the node does not use TLS.
         drained: True if an operator has drained the node, so that it leads only if no other node can.
         sync_p50: The median time that the node needed to sync its log to disk in seconds. It covers the last
             30 to 60 seconds, and is 0 if there were fewer than 10 syncs.
         copied_bytes: How many bytes of the leader's data the node has received, while it is copying that
             data.
         copy_total_bytes: The estimated size of the copy that the node is receiving, in bytes. It is 0 if the
-            node is not receiving one.
-        archive: What the node has found in its archive, which holds finished jobs and large payloads. Only
-            admins of the whole server see it.
+            node is not receiving a copy.
+        archive: The result of the node's check for damage in its archive, which holds finished jobs and
+            large payloads. Only admins of the whole server see it.
         disk_forecast: When the node expects its disk to be full. It is not set during a new node's first
             five minutes, and only admins of the whole server see it.
         continuous_backup: The state of the node's continuous backup. It is not set without `--backup-url`,
@@ -912,14 +914,14 @@ class ArchiveStatus:
     several records, they count as one record.
 
     Attributes:
-        damaged_records: The damaged records that the node has not repaired yet, for example because another
-            node is down.
-        lost_records: The damaged records of which no node has an intact copy.
+        damaged_records: The number of damaged records that the node has not repaired yet, for example
+            because another node is down.
+        lost_records: The number of damaged records that have no intact copy on any node.
         lost_job_ids: Up to 20 of the jobs that the lost records belong to. If a job's creation time is
-            unknown, its ID has zeros in that place. You can use such an ID to delete the job.
-        repaired_records: The records that the node has repaired since it started.
-        checked_at: When the node last finished reading its whole archive. It is absent until the first check
-            after a start has ended.
+            unknown, its ID has zeros in place of that time. You can use such an ID to delete the job.
+        repaired_records: The number of records that the node has repaired since it started.
+        checked_at: When the node last finished reading its whole archive. After the node starts, it is not
+            set until the first check has finished.
         problem: Why a repair or the latest check has not succeeded.
     """
 
@@ -972,8 +974,8 @@ class ContinuousBackupStatus:
     """The state of one node's continuous backup. Each node uploads the shards that it leads.
 
     Attributes:
-        timeline: The number of the timeline that the cluster writes. It is 0 until the node has reached the
-            bucket.
+        timeline: The number of the timeline (a separate backup history in the bucket) that the cluster
+            writes to. It is 0 until the node has reached the bucket.
         lag: The age of the oldest change that cannot be restored from the bucket yet in seconds. It is 0 if
             everything has been uploaded, or if the node leads no shard.
         problem: Why the backup is failing or is more than 30 seconds behind. It is empty while the backup
@@ -1104,8 +1106,8 @@ def decode_shard_status(message: cluster_pb2.ShardStatus) -> ShardStatus:
 @dataclass(frozen=True, slots=True)
 class DiskUsage:
     """What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really
-    take, as `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds
-    old.
+    take, as `du` does. The figures for the log, the snapshots, the search index and the reserved space can be 10
+    seconds old.
 
     Attributes:
         unfinished_bytes: The large payloads, checkpoints and results of unfinished jobs.
@@ -1140,12 +1142,12 @@ def decode_disk_usage(message: cluster_pb2.DiskUsage) -> DiskUsage:
 
 @dataclass(frozen=True, slots=True)
 class SettingDifference:
-    """A server flag whose value differs between the nodes of a cluster, or a retention flag that no node has any
-    more, and whose last value therefore still applies.
+    """A server flag whose value differs between a cluster's nodes. It can also be a retention flag that has been
+    removed from every node, in which case its last value still applies.
 
     Attributes:
         flag: The name of the flag without its leading dashes, such as `retention-dead`.
-        values: Each node's value by the node's name, such as `30d` or `not set`. A node that is down is
+        values: Each node's value, such as `30d` or `not set`, keyed by node name. A node that is down is
             listed with its last known value. A long value is shortened, and ends with a hash of the whole value.
         effective: The value that the whole cluster uses. It is empty if each node uses its own value.
     """
@@ -1660,10 +1662,10 @@ class AuditEntry:
         subject: The name or ID of the object that the request changed. It is empty if the request was not
             about a single object.
         note: The note in which the caller explained the change, if any, truncated to 1,024 characters.
-        decision: What an approval, a rejection or a revision has decided, for example `approved
-            hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a
-            question, because that is erased with its job. For a bulk action, it has the action, the filter and
-            the number of jobs.
+        decision: The decision, if the request was an approval, a rejection or a revision, for example
+            `approved hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of
+            a question, because that text is erased with its job. For a bulk action, this field has the action,
+            the filter and the number of jobs.
     """
 
     id: int
@@ -1765,11 +1767,11 @@ class JobFilter:
         group: Matches jobs in this flow control group.
         sequence: Matches jobs with this sequence key.
         limit_name: Matches jobs that use the limit with this name.
-        limit_key: Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not
-            name one. An empty key matches jobs that use the limit without a key.
-        hold_kind: Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or
-            `budget`. That is the hold to which an approval or rejection applies by default. The list can have at
-            most 100 items.
+        limit_key: Matches jobs that use this key of the limit `limit_name`, or of any limit if you omit
+            `limit_name`. An empty key matches jobs that use the limit without a key.
+        hold_kind: Matches held jobs whose first listed hold has one of these kinds, such as `question`,
+            `policy` or `budget`. That is the hold to which an approval or rejection applies by default. The list
+            can have at most 100 items.
         suspended: If true, matches only jobs that are suspended until a step finishes. If false, matches
             only the other jobs.
         waiting_step: Matches suspended jobs that are waiting at this step. Give the step's name, such as
@@ -2020,8 +2022,8 @@ class BatchInfo:
 
     @property
     def callback_payload(self) -> Any:
-        """The payload of the callback job. Once the batch has completed, only that job has the payload, so that
-        deleting the job erases it.
+        """The payload of the callback job. Once the batch has completed, only the callback job stores the payload,
+        so deleting that job erases it.
         """
         value: Any = convert.parsed(self.callback_payload_json)
         return value
@@ -2164,8 +2166,8 @@ class Children:
     queues.
 
     Attributes:
-        total: The number of children, including deleted ones. All counts return to 0 when the server's
-            retention has passed since the last child finished.
+        total: The number of children, including deleted ones. All counts reset to 0 when the server's
+            retention period has passed since the last child finished.
         pending: The number of children that have not finished.
         succeeded: The number of children that were completed.
         failed: The number of children in the `dead` state.
@@ -2233,8 +2235,8 @@ class FoundJob:
         agent: The limits, current iteration and cost of an agent job, except for `iteration_timeout`. This
             field is not set for other jobs.
         flow: The job's limits, group and sequence, if it has any.
-        holds: Why the job is held, newest first, except that a question comes last. It is empty unless the
-            job is held.
+        holds: The job's holds, newest first, except that a question comes last. It is empty unless the job
+            is held.
         suspended: True if the job is suspended until a step finishes. Its state is then `scheduled` or
             `held`.
     """
@@ -2355,9 +2357,9 @@ class HoldInfo:
     """One reason why a job may not run. A job can have several holds, and runs when all of them have ended.
 
     Attributes:
-        id: The hold's ID, which starts with `hold_`. Pass it with your decision. A hold never changes: if
-            the job is revised, runs again after it has finished, or asks another question, it gets a hold with a
-            new ID.
+        id: The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold
+            never changes: if the job is revised, runs again after it has finished, or asks another question, the
+            job gets a hold with a new ID.
         kind: What has put the job on hold.
         reason: The question, or the reason for the hold. It can be empty.
         step: The name of the step, for the kinds `question` and `reservation`.
@@ -2630,8 +2632,8 @@ class BulkGroup:
         queue: The queue that the jobs are in.
         state: The state that the jobs are in.
         count: The number of jobs in the group.
-        hold_kind: The kind of the jobs' first hold, which an approval or rejection would decide. It is empty
-            unless they are held.
+        hold_kind: The kind of the first hold that these jobs list. An approval or rejection would apply to
+            that hold. The field is empty unless the jobs are held.
         suspended: True if the jobs are suspended until a step finishes.
     """
 
@@ -2674,7 +2676,7 @@ class BulkTask:
         note: The explanation that was given when the task was started.
         spread: The period over which the task spreads its work in seconds. It is 0 if the task runs as fast
             as possible.
-        force: True if a `cancel` action stops jobs with steps at once.
+        force: True if a `cancel` action immediately stops jobs that have steps.
     """
 
     id: str
@@ -2724,8 +2726,8 @@ class BulkItemOutcome:
         job_id: The ID of the job.
         outcome: `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that
             was skipped has `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means
-            that the job has steps and has completed or compensated, so you must retry it by itself with
-            `from_step` or `from_start`.
+            that the job has steps and has completed, rolled back, or compensated for a failure or cancellation.
+            Retry such a job individually with `from_step` or `from_start`.
     """
 
     job_id: str
@@ -2829,7 +2831,7 @@ def decode_event(message: worker_pb2.SubscribeEvent) -> Event:
 
 @dataclass(frozen=True, slots=True)
 class LimitInfo:
-    """A limit with its current usage. Each key has the whole capacity.
+    """A limit with its current usage. The limit applies to each key separately.
 
     Attributes:
         name: The name of the limit.
@@ -2847,7 +2849,7 @@ class LimitInfo:
         paused_keys: The number of keys that are paused.
         starts: The number of attempts that have started under the limit since it was created.
         burst_is_set: True if `burst` was set explicitly, and false if it was computed from `rate`.
-        patterns: The patterns of the queues in which the limit applies to every job.
+        patterns: Queue name patterns. The limit applies to every job in a matching queue.
     """
 
     name: str
@@ -2966,7 +2968,7 @@ def decode_limit_holder(message: limit_pb2.LimitHolder) -> LimitHolder:
 
 @dataclass(frozen=True, slots=True)
 class LimitOverride:
-    """The values in which a key differs from its limit. The key takes all other values from the limit.
+    """The values that one key overrides. The key takes all other values from the limit.
 
     Attributes:
         concurrency: The key's concurrency limit in units, or 0 for no concurrency limit.
@@ -3374,8 +3376,8 @@ class ScheduleInfo:
         last_job_id: The ID of the last job that the schedule created, including manual runs.
         runs: The number of jobs that the schedule has created, including manual runs.
         skipped: The number of runs that were skipped. A run is skipped if the previous job is unfinished,
-            another job holds the unique key, the job cannot join its batch, or the schedule is paused or retimed
-            while the run is waiting.
+            another job holds the unique key, the job cannot join its batch, or the schedule is paused or its
+            timing changes while the run is waiting.
         missed: The number of runs that created no job because the server was down. At most 200 are counted
             per outage.
         buffered_slot_at: The scheduled time of the run that is waiting for the previous job to finish, if
@@ -3526,7 +3528,7 @@ def decode_group_info(message: scheduling_pb2.Group) -> GroupInfo:
 
 @dataclass(frozen=True, slots=True)
 class Demand:
-    """How many jobs the workers of some queues could be running now.
+    """How many jobs from the requested queues could be running now.
 
     Attributes:
         active: The number of jobs that are running.
@@ -3714,11 +3716,11 @@ def decode_artifact(message: worker_pb2.JobArtifact) -> Artifact:
 
 @dataclass(frozen=True, slots=True)
 class JobBatch:
-    """The batch that a job belongs to, or whose callback it is.
+    """The batch that contains a job, or that enqueued it as a callback.
 
     Attributes:
         id: The ID of the batch.
-        counts: How the batch's jobs ended. Only the batch's callback has this field.
+        counts: How the batch's jobs ended. This field is set only for the batch's callback job.
     """
 
     id: str
@@ -3825,7 +3827,7 @@ class JobInfo(Generic[Result]):
         failed_at: When the job last failed or moved to the `dead` state.
         errors: The errors from the job's failed attempts, oldest first. Corvo keeps up to the last 100.
         agent: The limits, current iteration and cost of an agent job. This field is not set for other jobs.
-        hold_reason: The reason of the job's first hold. It is empty unless the job is held.
+        hold_reason: The reason for the first hold in `holds`. It is empty unless the job is held.
         fence: The fencing token of the current lease, or None if the job is not leased.
         cancelled_at: When the job was cancelled.
         revision_note: The note from the reviewer who last rejected the job or sent it back for revision. For
@@ -3854,12 +3856,12 @@ class JobInfo(Generic[Result]):
             is one.
         suspended: True while the job is waiting for its steps, such as a sleep or a child job, without
             occupying a worker.
-        holds: Why the job is held, newest first, except that a question comes last. A finished job lists the
-            holds that still need a decision, which hold it again if it is retried.
+        holds: The job's holds, newest first, except that a question comes last. A finished job lists the
+            holds that still need a decision. They apply again if you retry the job.
         cancelling: True if the job has been asked to cancel or is rolling back, and has yet to finish
             undoing its steps.
         idempotency_key: The job's idempotency key, if it has one.
-        callback_of: The batch whose callback this job is, with its counters.
+        callback_of: If the job is a batch's callback, that batch and its job counts.
     """
 
     id: str

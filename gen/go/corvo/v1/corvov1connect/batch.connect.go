@@ -65,8 +65,8 @@ type BatchServiceClient interface {
 	// Seals a batch, so that no more jobs can be added to it. If the batch is empty or all of its jobs have already
 	// finished, Corvo enqueues the callback job immediately. Sealing a batch again has no effect.
 	SealBatch(context.Context, *connect.Request[v1.SealBatchRequest]) (*connect.Response[v1.SealBatchResponse], error)
-	// Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-	// period has passed.
+	// Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+	// passed.
 	GetBatch(context.Context, *connect.Request[v1.GetBatchRequest]) (*connect.Response[v1.GetBatchResponse], error)
 	// Returns a page of batches, newest first.
 	ListBatches(context.Context, *connect.Request[v1.ListBatchesRequest]) (*connect.Response[v1.ListBatchesResponse], error)
@@ -209,8 +209,8 @@ type BatchServiceHandler interface {
 	// Seals a batch, so that no more jobs can be added to it. If the batch is empty or all of its jobs have already
 	// finished, Corvo enqueues the callback job immediately. Sealing a batch again has no effect.
 	SealBatch(context.Context, *connect.Request[v1.SealBatchRequest]) (*connect.Response[v1.SealBatchResponse], error)
-	// Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-	// period has passed.
+	// Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+	// passed.
 	GetBatch(context.Context, *connect.Request[v1.GetBatchRequest]) (*connect.Response[v1.GetBatchResponse], error)
 	// Returns a page of batches, newest first.
 	ListBatches(context.Context, *connect.Request[v1.ListBatchesRequest]) (*connect.Response[v1.ListBatchesResponse], error)

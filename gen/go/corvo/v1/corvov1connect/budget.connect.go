@@ -54,13 +54,14 @@ const (
 // BudgetServiceClient is a client for the corvo.v1.BudgetService service.
 type BudgetServiceClient interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+	// server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
 	ListBudgets(context.Context, *connect.Request[v1.ListBudgetsRequest]) (*connect.Response[v1.ListBudgetsResponse], error)
 	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
 	// omit. If you raise a limit, the jobs that it was holding can run again.
 	//
-	// A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-	// tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+	// A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+	// queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+	// have already finished.
 	SetBudget(context.Context, *connect.Request[v1.SetBudgetRequest]) (*connect.Response[v1.SetBudgetResponse], error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *connect.Request[v1.DeleteBudgetRequest]) (*connect.Response[v1.DeleteBudgetResponse], error)
@@ -156,13 +157,14 @@ func (c *budgetServiceClient) GetBillingSummary(ctx context.Context, req *connec
 // BudgetServiceHandler is an implementation of the corvo.v1.BudgetService service.
 type BudgetServiceHandler interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+	// server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
 	ListBudgets(context.Context, *connect.Request[v1.ListBudgetsRequest]) (*connect.Response[v1.ListBudgetsResponse], error)
 	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
 	// omit. If you raise a limit, the jobs that it was holding can run again.
 	//
-	// A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-	// tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+	// A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+	// queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+	// have already finished.
 	SetBudget(context.Context, *connect.Request[v1.SetBudgetRequest]) (*connect.Response[v1.SetBudgetResponse], error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *connect.Request[v1.DeleteBudgetRequest]) (*connect.Response[v1.DeleteBudgetResponse], error)

@@ -86,7 +86,7 @@ type ClusterServiceClient interface {
 	// less than 100 ms. If no node takes over in time (2 seconds by default), the request fails with `TRANSFER_FAILED`
 	// and the current leader carries on.
 	TransferLeadership(context.Context, *connect.Request[v1.TransferLeadershipRequest]) (*connect.Response[v1.TransferLeadershipResponse], error)
-	// Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+	// Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, even if the
 	// node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
 	// request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
 	// node, and with `WRONG_STATE` if all other voting nodes are drained.
@@ -96,7 +96,7 @@ type ClusterServiceClient interface {
 	// Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
 	// Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
-	// next heartbeat, and any fetch that it has waiting returns empty. The command survives server restarts. It stays in
+	// next heartbeat, and its waiting fetch requests return no jobs. The command survives server restarts. It stays in
 	// effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is exiting.
 	QuietWorker(context.Context, *connect.Request[v1.QuietWorkerRequest]) (*connect.Response[v1.QuietWorkerResponse], error)
 	// Stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The worker learns of
@@ -266,7 +266,7 @@ type ClusterServiceHandler interface {
 	// less than 100 ms. If no node takes over in time (2 seconds by default), the request fails with `TRANSFER_FAILED`
 	// and the current leader carries on.
 	TransferLeadership(context.Context, *connect.Request[v1.TransferLeadershipRequest]) (*connect.Response[v1.TransferLeadershipResponse], error)
-	// Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+	// Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, even if the
 	// node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
 	// request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
 	// node, and with `WRONG_STATE` if all other voting nodes are drained.
@@ -276,7 +276,7 @@ type ClusterServiceHandler interface {
 	// Returns the workers that have fetched a job or sent a heartbeat, most recently seen first.
 	ListWorkers(context.Context, *connect.Request[v1.ListWorkersRequest]) (*connect.Response[v1.ListWorkersResponse], error)
 	// Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
-	// next heartbeat, and any fetch that it has waiting returns empty. The command survives server restarts. It stays in
+	// next heartbeat, and its waiting fetch requests return no jobs. The command survives server restarts. It stays in
 	// effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is exiting.
 	QuietWorker(context.Context, *connect.Request[v1.QuietWorkerRequest]) (*connect.Response[v1.QuietWorkerResponse], error)
 	// Stops giving new jobs to a worker, and asks it to exit once its running jobs have finished. The worker learns of

@@ -68,21 +68,22 @@ type JobServiceClient interface {
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
 	// Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-	// scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
-	// `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
-	// holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
-	// A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
-	// child is dead or cancelled and its parent can still use its outcome.
+	// scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
+	// `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
+	// if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
+	// approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
+	// detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
 	// If the job has steps, `PreviewRetry` tells you which of them will run again.
 	RetryJob(context.Context, *connect.Request[v1.RetryJobRequest]) (*connect.Response[v1.RetryJobResponse], error)
-	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
-	// has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
-	// Without `force`, the step functions that it is running are not interrupted.
-	// You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+	// Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
+	// budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
+	// latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
+	// you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
+	// cancellation without `force` under any hold, but its handler runs only when the hold has ended.
 	CancelJob(context.Context, *connect.Request[v1.CancelJobRequest]) (*connect.Response[v1.CancelJobResponse], error)
-	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
-	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
+	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
+	// has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
+	// approval policy.
 	HoldJob(context.Context, *connect.Request[v1.HoldJobRequest]) (*connect.Response[v1.HoldJobResponse], error)
 	// Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
 	ApproveJob(context.Context, *connect.Request[v1.ApproveJobRequest]) (*connect.Response[v1.ApproveJobResponse], error)
@@ -262,21 +263,22 @@ type JobServiceHandler interface {
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *connect.Request[v1.BulkGetJobsRequest]) (*connect.Response[v1.BulkGetJobsResponse], error)
 	// Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-	// scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
-	// `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
-	// holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
-	// A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
-	// child is dead or cancelled and its parent can still use its outcome.
+	// scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
+	// `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
+	// if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
+	// approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
+	// detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
 	// If the job has steps, `PreviewRetry` tells you which of them will run again.
 	RetryJob(context.Context, *connect.Request[v1.RetryJobRequest]) (*connect.Response[v1.RetryJobResponse], error)
-	// Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-	// sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
-	// has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
-	// Without `force`, the step functions that it is running are not interrupted.
-	// You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+	// Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
+	// budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
+	// latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
+	// you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
+	// cancellation without `force` under any hold, but its handler runs only when the hold has ended.
 	CancelJob(context.Context, *connect.Request[v1.CancelJobRequest]) (*connect.Response[v1.CancelJobResponse], error)
-	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
-	// a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
+	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
+	// has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
+	// approval policy.
 	HoldJob(context.Context, *connect.Request[v1.HoldJobRequest]) (*connect.Response[v1.HoldJobResponse], error)
 	// Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
 	ApproveJob(context.Context, *connect.Request[v1.ApproveJobRequest]) (*connect.Response[v1.ApproveJobResponse], error)

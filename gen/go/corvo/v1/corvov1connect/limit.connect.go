@@ -60,9 +60,9 @@ const (
 
 // LimitServiceClient is a client for the corvo.v1.LimitService service.
 type LimitServiceClient interface {
-	// Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-	// unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-	// start, and does not stop running jobs.
+	// Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+	// resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+	// start afterwards, and does not stop running jobs.
 	PutLimit(context.Context, *connect.Request[v1.PutLimitRequest]) (*connect.Response[v1.PutLimitResponse], error)
 	// Returns a limit with its current usage.
 	GetLimit(context.Context, *connect.Request[v1.GetLimitRequest]) (*connect.Response[v1.GetLimitResponse], error)
@@ -76,8 +76,8 @@ type LimitServiceClient interface {
 	SetLimitKey(context.Context, *connect.Request[v1.SetLimitKeyRequest]) (*connect.Response[v1.SetLimitKeyResponse], error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *connect.Request[v1.PauseLimitKeyRequest]) (*connect.Response[v1.PauseLimitKeyResponse], error)
-	// Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-	// limit lets the next job start immediately.
+	// Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+	// rate limit, so the next job can start immediately.
 	ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
 	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
@@ -203,9 +203,9 @@ func (c *limitServiceClient) ListLimitKeys(ctx context.Context, req *connect.Req
 
 // LimitServiceHandler is an implementation of the corvo.v1.LimitService service.
 type LimitServiceHandler interface {
-	// Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-	// unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-	// start, and does not stop running jobs.
+	// Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+	// resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+	// start afterwards, and does not stop running jobs.
 	PutLimit(context.Context, *connect.Request[v1.PutLimitRequest]) (*connect.Response[v1.PutLimitResponse], error)
 	// Returns a limit with its current usage.
 	GetLimit(context.Context, *connect.Request[v1.GetLimitRequest]) (*connect.Response[v1.GetLimitResponse], error)
@@ -219,8 +219,8 @@ type LimitServiceHandler interface {
 	SetLimitKey(context.Context, *connect.Request[v1.SetLimitKeyRequest]) (*connect.Response[v1.SetLimitKeyResponse], error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *connect.Request[v1.PauseLimitKeyRequest]) (*connect.Response[v1.PauseLimitKeyResponse], error)
-	// Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-	// limit lets the next job start immediately.
+	// Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+	// rate limit, so the next job can start immediately.
 	ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
 	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.

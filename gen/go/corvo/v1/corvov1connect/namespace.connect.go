@@ -59,9 +59,9 @@ type NamespaceServiceClient interface {
 	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
 	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
-	// Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-	// rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-	// new namespace. You cannot delete the `default` namespace.
+	// Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+	// Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+	// a new namespace. You cannot delete the `default` namespace.
 	DeleteNamespace(context.Context, *connect.Request[v1.DeleteNamespaceRequest]) (*connect.Response[v1.DeleteNamespaceResponse], error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *connect.Request[v1.GetNamespaceRateLimitRequest]) (*connect.Response[v1.GetNamespaceRateLimitResponse], error)
@@ -156,9 +156,9 @@ type NamespaceServiceHandler interface {
 	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
 	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *connect.Request[v1.CreateNamespaceRequest]) (*connect.Response[v1.CreateNamespaceResponse], error)
-	// Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-	// rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-	// new namespace. You cannot delete the `default` namespace.
+	// Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+	// Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+	// a new namespace. You cannot delete the `default` namespace.
 	DeleteNamespace(context.Context, *connect.Request[v1.DeleteNamespaceRequest]) (*connect.Response[v1.DeleteNamespaceResponse], error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *connect.Request[v1.GetNamespaceRateLimitRequest]) (*connect.Response[v1.GetNamespaceRateLimitResponse], error)

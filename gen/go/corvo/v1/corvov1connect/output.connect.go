@@ -48,8 +48,8 @@ const (
 
 // OutputServiceClient is a client for the corvo.v1.OutputService service.
 type OutputServiceClient interface {
-	// Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-	// fails independently of the others, and the request is safe to retry.
+	// Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+	// or fails independently of the others, and the request is safe to retry.
 	AppendOutput(context.Context, *connect.Request[v1.AppendOutputRequest]) (*connect.Response[v1.AppendOutputResponse], error)
 	// Streams a job's output, oldest entry first. Browsers can get the same entries as server-sent events from
 	// `GET /api/v1/jobs/{job_id}/output`.
@@ -116,8 +116,8 @@ func (c *outputServiceClient) CreateJobToken(ctx context.Context, req *connect.R
 
 // OutputServiceHandler is an implementation of the corvo.v1.OutputService service.
 type OutputServiceHandler interface {
-	// Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-	// fails independently of the others, and the request is safe to retry.
+	// Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+	// or fails independently of the others, and the request is safe to retry.
 	AppendOutput(context.Context, *connect.Request[v1.AppendOutputRequest]) (*connect.Response[v1.AppendOutputResponse], error)
 	// Streams a job's output, oldest entry first. Browsers can get the same entries as server-sent events from
 	// `GET /api/v1/jobs/{job_id}/output`.

@@ -90,9 +90,9 @@ type QueueServiceClient interface {
 	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
 	// are zero and it has no creation time.
 	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
-	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-	// does not need the search index.
+	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+	// steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+	// method does not need the search index.
 	ListWaitingSteps(context.Context, *connect.Request[v1.ListWaitingStepsRequest]) (*connect.Response[v1.ListWaitingStepsResponse], error)
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
@@ -103,8 +103,8 @@ type QueueServiceClient interface {
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
 	DrainQueue(context.Context, *connect.Request[v1.DrainQueueRequest]) (*connect.Response[v1.DrainQueueResponse], error)
-	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-	// those that have recorded a step, and the child jobs that a step has enqueued.
+	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+	// These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *connect.Request[v1.ClearQueueRequest]) (*connect.Response[v1.ClearQueueResponse], error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
 	// does not exist.
@@ -124,8 +124,8 @@ type QueueServiceClient interface {
 	CountQueues(context.Context, *connect.Request[v1.CountQueuesRequest]) (*connect.Response[v1.CountQueuesResponse], error)
 	// Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
 	PauseQueues(context.Context, *connect.Request[v1.PauseQueuesRequest]) (*connect.Response[v1.PauseQueuesResponse], error)
-	// Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-	// pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+	// Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+	// another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
 	ResumeQueues(context.Context, *connect.Request[v1.ResumeQueuesRequest]) (*connect.Response[v1.ResumeQueuesResponse], error)
 	// Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
 	ClearQueues(context.Context, *connect.Request[v1.ClearQueuesRequest]) (*connect.Response[v1.ClearQueuesResponse], error)
@@ -366,9 +366,9 @@ type QueueServiceHandler interface {
 	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
 	// are zero and it has no creation time.
 	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
-	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-	// does not need the search index.
+	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+	// steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+	// method does not need the search index.
 	ListWaitingSteps(context.Context, *connect.Request[v1.ListWaitingStepsRequest]) (*connect.Response[v1.ListWaitingStepsResponse], error)
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
@@ -379,8 +379,8 @@ type QueueServiceHandler interface {
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
 	DrainQueue(context.Context, *connect.Request[v1.DrainQueueRequest]) (*connect.Response[v1.DrainQueueResponse], error)
-	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-	// those that have recorded a step, and the child jobs that a step has enqueued.
+	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+	// These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *connect.Request[v1.ClearQueueRequest]) (*connect.Response[v1.ClearQueueResponse], error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
 	// does not exist.
@@ -400,8 +400,8 @@ type QueueServiceHandler interface {
 	CountQueues(context.Context, *connect.Request[v1.CountQueuesRequest]) (*connect.Response[v1.CountQueuesResponse], error)
 	// Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
 	PauseQueues(context.Context, *connect.Request[v1.PauseQueuesRequest]) (*connect.Response[v1.PauseQueuesResponse], error)
-	// Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-	// pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+	// Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+	// another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
 	ResumeQueues(context.Context, *connect.Request[v1.ResumeQueuesRequest]) (*connect.Response[v1.ResumeQueuesResponse], error)
 	// Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
 	ClearQueues(context.Context, *connect.Request[v1.ClearQueuesRequest]) (*connect.Response[v1.ClearQueuesResponse], error)

@@ -71,7 +71,7 @@ const (
 type ScheduleServiceClient interface {
 	// Creates a schedule, or replaces the schedule that has the same name. Sending an unchanged schedule has no effect,
 	// and changing only its job or policies keeps its timing. If you change `cron` or `timezone`, or pause or resume the
-	// schedule, its timing restarts from now, and any run that was waiting for its jitter or for the previous job is
+	// schedule, its timing restarts from now. Any run that was waiting for its jitter or for the previous job is then
 	// skipped.
 	PutSchedule(context.Context, *connect.Request[v1.PutScheduleRequest]) (*connect.Response[v1.PutScheduleResponse], error)
 	// Synchronizes a named set of schedules with the list that you send. In one atomic step, Corvo creates or updates the
@@ -79,8 +79,8 @@ type ScheduleServiceClient interface {
 	// `repeat_after_ms`. The schedules keep running if no worker declares them.
 	//
 	// During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-	// most recently wins. After a rollback, an older version takes over again once it has been declared for a minute
-	// without the newer version being declared.
+	// most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
+	// and no worker has declared the newer version.
 	DeclareSchedules(context.Context, *connect.Request[v1.DeclareSchedulesRequest]) (*connect.Response[v1.DeclareSchedulesResponse], error)
 	// Deletes a schedule set and all of its schedules, for example after you retire an application. Jobs that the
 	// schedules have already created are not affected. If a worker still declares the set, the set is created again.
@@ -94,7 +94,7 @@ type ScheduleServiceClient interface {
 	// Pauses a schedule, so that it creates no jobs. Any run that is waiting for its jitter or for the previous job is
 	// skipped.
 	PauseSchedule(context.Context, *connect.Request[v1.PauseScheduleRequest]) (*connect.Response[v1.PauseScheduleResponse], error)
-	// Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+	// Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the pause.
 	ResumeSchedule(context.Context, *connect.Request[v1.ResumeScheduleRequest]) (*connect.Response[v1.ResumeScheduleResponse], error)
 	// Enqueues a schedule's job immediately, even if the schedule is paused or its previous job is still running. The
 	// regular runs are not affected.
@@ -249,7 +249,7 @@ func (c *scheduleServiceClient) NextRuns(ctx context.Context, req *connect.Reque
 type ScheduleServiceHandler interface {
 	// Creates a schedule, or replaces the schedule that has the same name. Sending an unchanged schedule has no effect,
 	// and changing only its job or policies keeps its timing. If you change `cron` or `timezone`, or pause or resume the
-	// schedule, its timing restarts from now, and any run that was waiting for its jitter or for the previous job is
+	// schedule, its timing restarts from now. Any run that was waiting for its jitter or for the previous job is then
 	// skipped.
 	PutSchedule(context.Context, *connect.Request[v1.PutScheduleRequest]) (*connect.Response[v1.PutScheduleResponse], error)
 	// Synchronizes a named set of schedules with the list that you send. In one atomic step, Corvo creates or updates the
@@ -257,8 +257,8 @@ type ScheduleServiceHandler interface {
 	// `repeat_after_ms`. The schedules keep running if no worker declares them.
 	//
 	// During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-	// most recently wins. After a rollback, an older version takes over again once it has been declared for a minute
-	// without the newer version being declared.
+	// most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
+	// and no worker has declared the newer version.
 	DeclareSchedules(context.Context, *connect.Request[v1.DeclareSchedulesRequest]) (*connect.Response[v1.DeclareSchedulesResponse], error)
 	// Deletes a schedule set and all of its schedules, for example after you retire an application. Jobs that the
 	// schedules have already created are not affected. If a worker still declares the set, the set is created again.
@@ -272,7 +272,7 @@ type ScheduleServiceHandler interface {
 	// Pauses a schedule, so that it creates no jobs. Any run that is waiting for its jitter or for the previous job is
 	// skipped.
 	PauseSchedule(context.Context, *connect.Request[v1.PauseScheduleRequest]) (*connect.Response[v1.PauseScheduleResponse], error)
-	// Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+	// Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the pause.
 	ResumeSchedule(context.Context, *connect.Request[v1.ResumeScheduleRequest]) (*connect.Response[v1.ResumeScheduleResponse], error)
 	// Enqueues a schedule's job immediately, even if the schedule is paused or its previous job is still running. The
 	// regular runs are not affected.

@@ -54,8 +54,8 @@ const (
 
 // SchedulingServiceClient is a client for the corvo.v1.SchedulingService service.
 type SchedulingServiceClient interface {
-	// Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-	// share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+	// Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+	// default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
 	SetGroupWeight(context.Context, *connect.Request[v1.SetGroupWeightRequest]) (*connect.Response[v1.SetGroupWeightResponse], error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
 	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
@@ -67,9 +67,8 @@ type SchedulingServiceClient interface {
 	// Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
 	// while it has unfinished jobs or its own weight.
 	ListGroups(context.Context, *connect.Request[v1.ListGroupsRequest]) (*connect.Response[v1.ListGroupsResponse], error)
-	// Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-	// queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-	// a limit.
+	// Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+	// queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
 	GetDemand(context.Context, *connect.Request[v1.GetDemandRequest]) (*connect.Response[v1.GetDemandResponse], error)
 }
 
@@ -155,8 +154,8 @@ func (c *schedulingServiceClient) GetDemand(ctx context.Context, req *connect.Re
 
 // SchedulingServiceHandler is an implementation of the corvo.v1.SchedulingService service.
 type SchedulingServiceHandler interface {
-	// Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-	// share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+	// Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+	// default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
 	SetGroupWeight(context.Context, *connect.Request[v1.SetGroupWeightRequest]) (*connect.Response[v1.SetGroupWeightResponse], error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
 	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
@@ -168,9 +167,8 @@ type SchedulingServiceHandler interface {
 	// Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
 	// while it has unfinished jobs or its own weight.
 	ListGroups(context.Context, *connect.Request[v1.ListGroupsRequest]) (*connect.Response[v1.ListGroupsResponse], error)
-	// Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-	// queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-	// a limit.
+	// Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+	// queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
 	GetDemand(context.Context, *connect.Request[v1.GetDemandRequest]) (*connect.Response[v1.GetDemandResponse], error)
 }
 

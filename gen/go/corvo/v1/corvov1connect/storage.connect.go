@@ -54,8 +54,9 @@ type StorageServiceClient interface {
 	// Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are older than
 	// those defaults are deleted.
 	RemoveRetention(context.Context, *connect.Request[v1.RemoveRetentionRequest]) (*connect.Response[v1.RemoveRetentionResponse], error)
-	// Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-	// reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+	// Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+	// text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+	// space.
 	SetTextIndex(context.Context, *connect.Request[v1.SetTextIndexRequest]) (*connect.Response[v1.SetTextIndexResponse], error)
 }
 
@@ -121,8 +122,9 @@ type StorageServiceHandler interface {
 	// Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are older than
 	// those defaults are deleted.
 	RemoveRetention(context.Context, *connect.Request[v1.RemoveRetentionRequest]) (*connect.Response[v1.RemoveRetentionResponse], error)
-	// Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-	// reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+	// Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+	// text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+	// space.
 	SetTextIndex(context.Context, *connect.Request[v1.SetTextIndexRequest]) (*connect.Response[v1.SetTextIndexResponse], error)
 }
 

@@ -45,10 +45,10 @@ const (
 
 // UndeleteServiceClient is a client for the corvo.v1.UndeleteService service.
 type UndeleteServiceClient interface {
-	// Says which of a backup's jobs the server no longer has, and identifies the server's history.
+	// Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
 	FindMissingJobs(context.Context, *connect.Request[v1.FindMissingJobsRequest]) (*connect.Response[v1.FindMissingJobsResponse], error)
-	// Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-	// is still freeing the jobs of a cleared queue.
+	// Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+	// is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *connect.Request[v1.UndeleteJobsRequest]) (*connect.Response[v1.UndeleteJobsResponse], error)
 }
 
@@ -97,10 +97,10 @@ func (c *undeleteServiceClient) UndeleteJobs(ctx context.Context, req *connect.R
 
 // UndeleteServiceHandler is an implementation of the corvo.v1.UndeleteService service.
 type UndeleteServiceHandler interface {
-	// Says which of a backup's jobs the server no longer has, and identifies the server's history.
+	// Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
 	FindMissingJobs(context.Context, *connect.Request[v1.FindMissingJobsRequest]) (*connect.Response[v1.FindMissingJobsResponse], error)
-	// Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-	// is still freeing the jobs of a cleared queue.
+	// Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+	// is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *connect.Request[v1.UndeleteJobsRequest]) (*connect.Response[v1.UndeleteJobsResponse], error)
 }
 

@@ -81,8 +81,8 @@ type WebhookServiceClient interface {
 	// Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
 	// Anyone who has the secret can forge a callback, so the audit log records this request.
 	RevealCallbackSecret(context.Context, *connect.Request[v1.RevealCallbackSecretRequest]) (*connect.Response[v1.RevealCallbackSecretResponse], error)
-	// Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-	// callbacks, so let your endpoint accept both secrets first.
+	// Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+	// attempts of earlier callbacks, so make your endpoint accept both secrets first.
 	SetCallbackSecret(context.Context, *connect.Request[v1.SetCallbackSecretRequest]) (*connect.Response[v1.SetCallbackSecretResponse], error)
 }
 
@@ -222,8 +222,8 @@ type WebhookServiceHandler interface {
 	// Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
 	// Anyone who has the secret can forge a callback, so the audit log records this request.
 	RevealCallbackSecret(context.Context, *connect.Request[v1.RevealCallbackSecretRequest]) (*connect.Response[v1.RevealCallbackSecretResponse], error)
-	// Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-	// callbacks, so let your endpoint accept both secrets first.
+	// Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+	// attempts of earlier callbacks, so make your endpoint accept both secrets first.
 	SetCallbackSecret(context.Context, *connect.Request[v1.SetCallbackSecretRequest]) (*connect.Response[v1.SetCallbackSecretResponse], error)
 }
 

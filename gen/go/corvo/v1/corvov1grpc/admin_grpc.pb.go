@@ -57,9 +57,9 @@ type AdminServiceClient interface {
 	// existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
 	// `POST /api/v1/admin/restore`.
 	ImportJobs(ctx context.Context, in *ImportJobsRequest, opts ...grpc.CallOption) (*ImportJobsResponse, error)
-	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
-	// in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
-	// you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
+	// freed in the background. For files that also hold other jobs, this can take as long as the server's
+	// `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
 	PurgeJobs(ctx context.Context, in *PurgeJobsRequest, opts ...grpc.CallOption) (*PurgeJobsResponse, error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.
@@ -181,9 +181,9 @@ type AdminServiceServer interface {
 	// existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
 	// `POST /api/v1/admin/restore`.
 	ImportJobs(context.Context, *ImportJobsRequest) (*ImportJobsResponse, error)
-	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
-	// in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
-	// you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
+	// freed in the background. For files that also hold other jobs, this can take as long as the server's
+	// `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
 	PurgeJobs(context.Context, *PurgeJobsRequest) (*PurgeJobsResponse, error)
 	// Records a CPU or memory profile of the node that you are connected to. If another profile is being recorded, the
 	// request fails with `PROFILE_RUNNING`. Over REST, use `GET /api/v1/debug/profile`.

@@ -98,8 +98,8 @@ type AuthServiceClient interface {
 	// `UNAUTHENTICATED` if this browser did not start the flow, if the flow was already completed, or if the provider
 	// rejects the sign-in.
 	FinishProviderSignIn(ctx context.Context, in *FinishProviderSignInRequest, opts ...grpc.CallOption) (*FinishProviderSignInResponse, error)
-	// Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
-	// namespace `default`, and up to 1,000 entries of each other namespace.
+	// Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of
+	// the namespace `default`, and up to 1,000 entries of each other namespace.
 	ListAuditLogs(ctx context.Context, in *ListAuditLogsRequest, opts ...grpc.CallOption) (*ListAuditLogsResponse, error)
 	// Exchanges an API key or the admin password for a browser session, stored in the HTTP-only `corvo_session` cookie.
 	// The session lasts 12 hours, unless you sign out, the key is revoked or the password changes. To prevent cross-site
@@ -361,8 +361,8 @@ type AuthServiceServer interface {
 	// `UNAUTHENTICATED` if this browser did not start the flow, if the flow was already completed, or if the provider
 	// rejects the sign-in.
 	FinishProviderSignIn(context.Context, *FinishProviderSignInRequest) (*FinishProviderSignInResponse, error)
-	// Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
-	// namespace `default`, and up to 1,000 entries of each other namespace.
+	// Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of
+	// the namespace `default`, and up to 1,000 entries of each other namespace.
 	ListAuditLogs(context.Context, *ListAuditLogsRequest) (*ListAuditLogsResponse, error)
 	// Exchanges an API key or the admin password for a browser session, stored in the HTTP-only `corvo_session` cookie.
 	// The session lasts 12 hours, unless you sign out, the key is revoked or the password changes. To prevent cross-site

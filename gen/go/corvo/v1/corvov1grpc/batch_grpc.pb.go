@@ -46,8 +46,8 @@ type BatchServiceClient interface {
 	// Seals a batch, so that no more jobs can be added to it. If the batch is empty or all of its jobs have already
 	// finished, Corvo enqueues the callback job immediately. Sealing a batch again has no effect.
 	SealBatch(ctx context.Context, in *SealBatchRequest, opts ...grpc.CallOption) (*SealBatchResponse, error)
-	// Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-	// period has passed.
+	// Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+	// passed.
 	GetBatch(ctx context.Context, in *GetBatchRequest, opts ...grpc.CallOption) (*GetBatchResponse, error)
 	// Returns a page of batches, newest first.
 	ListBatches(ctx context.Context, in *ListBatchesRequest, opts ...grpc.CallOption) (*ListBatchesResponse, error)
@@ -163,8 +163,8 @@ type BatchServiceServer interface {
 	// Seals a batch, so that no more jobs can be added to it. If the batch is empty or all of its jobs have already
 	// finished, Corvo enqueues the callback job immediately. Sealing a batch again has no effect.
 	SealBatch(context.Context, *SealBatchRequest) (*SealBatchResponse, error)
-	// Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-	// period has passed.
+	// Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+	// passed.
 	GetBatch(context.Context, *GetBatchRequest) (*GetBatchResponse, error)
 	// Returns a page of batches, newest first.
 	ListBatches(context.Context, *ListBatchesRequest) (*ListBatchesResponse, error)

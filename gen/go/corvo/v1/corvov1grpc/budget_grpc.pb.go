@@ -41,13 +41,14 @@ const (
 // budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
 type BudgetServiceClient interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+	// server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
 	ListBudgets(ctx context.Context, in *ListBudgetsRequest, opts ...grpc.CallOption) (*ListBudgetsResponse, error)
 	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
 	// omit. If you raise a limit, the jobs that it was holding can run again.
 	//
-	// A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-	// tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+	// A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+	// queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+	// have already finished.
 	SetBudget(ctx context.Context, in *SetBudgetRequest, opts ...grpc.CallOption) (*SetBudgetResponse, error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(ctx context.Context, in *DeleteBudgetRequest, opts ...grpc.CallOption) (*DeleteBudgetResponse, error)
@@ -128,13 +129,14 @@ func (c *budgetServiceClient) GetBillingSummary(ctx context.Context, in *GetBill
 // budget with `all_namespaces`, which applies to the whole server, in addition to each namespace's own budgets.
 type BudgetServiceServer interface {
 	// Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-	// server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+	// server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
 	ListBudgets(context.Context, *ListBudgetsRequest) (*ListBudgetsResponse, error)
 	// Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
 	// omit. If you raise a limit, the jobs that it was holding can run again.
 	//
-	// A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-	// tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+	// A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+	// queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+	// have already finished.
 	SetBudget(context.Context, *SetBudgetRequest) (*SetBudgetResponse, error)
 	// Deletes a budget and releases the jobs that it was holding. The request succeeds even if the budget does not exist.
 	DeleteBudget(context.Context, *DeleteBudgetRequest) (*DeleteBudgetResponse, error)

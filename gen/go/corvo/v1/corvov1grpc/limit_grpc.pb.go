@@ -41,9 +41,9 @@ const (
 // and keys in `flow.limits`, and starts when all of them have room. A limit belongs to a namespace, and several queues
 // can share it.
 type LimitServiceClient interface {
-	// Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-	// unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-	// start, and does not stop running jobs.
+	// Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+	// resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+	// start afterwards, and does not stop running jobs.
 	PutLimit(ctx context.Context, in *PutLimitRequest, opts ...grpc.CallOption) (*PutLimitResponse, error)
 	// Returns a limit with its current usage.
 	GetLimit(ctx context.Context, in *GetLimitRequest, opts ...grpc.CallOption) (*GetLimitResponse, error)
@@ -57,8 +57,8 @@ type LimitServiceClient interface {
 	SetLimitKey(ctx context.Context, in *SetLimitKeyRequest, opts ...grpc.CallOption) (*SetLimitKeyResponse, error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(ctx context.Context, in *PauseLimitKeyRequest, opts ...grpc.CallOption) (*PauseLimitKeyResponse, error)
-	// Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-	// limit lets the next job start immediately.
+	// Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+	// rate limit, so the next job can start immediately.
 	ResumeLimitKey(ctx context.Context, in *ResumeLimitKeyRequest, opts ...grpc.CallOption) (*ResumeLimitKeyResponse, error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
 	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
@@ -161,9 +161,9 @@ func (c *limitServiceClient) ListLimitKeys(ctx context.Context, in *ListLimitKey
 // and keys in `flow.limits`, and starts when all of them have room. A limit belongs to a namespace, and several queues
 // can share it.
 type LimitServiceServer interface {
-	// Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-	// unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-	// start, and does not stop running jobs.
+	// Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+	// resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+	// start afterwards, and does not stop running jobs.
 	PutLimit(context.Context, *PutLimitRequest) (*PutLimitResponse, error)
 	// Returns a limit with its current usage.
 	GetLimit(context.Context, *GetLimitRequest) (*GetLimitResponse, error)
@@ -177,8 +177,8 @@ type LimitServiceServer interface {
 	SetLimitKey(context.Context, *SetLimitKeyRequest) (*SetLimitKeyResponse, error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *PauseLimitKeyRequest) (*PauseLimitKeyResponse, error)
-	// Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-	// limit lets the next job start immediately.
+	// Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+	// rate limit, so the next job can start immediately.
 	ResumeLimitKey(context.Context, *ResumeLimitKeyRequest) (*ResumeLimitKeyResponse, error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
 	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.

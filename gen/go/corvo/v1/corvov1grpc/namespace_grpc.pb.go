@@ -43,9 +43,9 @@ type NamespaceServiceClient interface {
 	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
 	// namespace and you have not set `restore`.
 	CreateNamespace(ctx context.Context, in *CreateNamespaceRequest, opts ...grpc.CallOption) (*CreateNamespaceResponse, error)
-	// Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-	// rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-	// new namespace. You cannot delete the `default` namespace.
+	// Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+	// Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+	// a new namespace. You cannot delete the `default` namespace.
 	DeleteNamespace(ctx context.Context, in *DeleteNamespaceRequest, opts ...grpc.CallOption) (*DeleteNamespaceResponse, error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(ctx context.Context, in *GetNamespaceRateLimitRequest, opts ...grpc.CallOption) (*GetNamespaceRateLimitResponse, error)
@@ -124,9 +124,9 @@ type NamespaceServiceServer interface {
 	// Creates a namespace. The request fails with `ALREADY_EXISTS` if the name is taken, or if it belongs to a deleted
 	// namespace and you have not set `restore`.
 	CreateNamespace(context.Context, *CreateNamespaceRequest) (*CreateNamespaceResponse, error)
-	// Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-	// rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-	// new namespace. You cannot delete the `default` namespace.
+	// Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+	// Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+	// a new namespace. You cannot delete the `default` namespace.
 	DeleteNamespace(context.Context, *DeleteNamespaceRequest) (*DeleteNamespaceResponse, error)
 	// Returns the rate limits that apply to each API key in a namespace.
 	GetNamespaceRateLimit(context.Context, *GetNamespaceRateLimitRequest) (*GetNamespaceRateLimitResponse, error)

@@ -35,8 +35,8 @@ const (
 // Stores and streams the output of jobs. Each job has one numbered list of entries for all of its attempts. Corvo keeps
 // the newest 1 MiB of that list until the job is deleted.
 type OutputServiceClient interface {
-	// Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-	// fails independently of the others, and the request is safe to retry.
+	// Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+	// or fails independently of the others, and the request is safe to retry.
 	AppendOutput(ctx context.Context, in *AppendOutputRequest, opts ...grpc.CallOption) (*AppendOutputResponse, error)
 	// Streams a job's output, oldest entry first. Browsers can get the same entries as server-sent events from
 	// `GET /api/v1/jobs/{job_id}/output`.
@@ -100,8 +100,8 @@ func (c *outputServiceClient) CreateJobToken(ctx context.Context, in *CreateJobT
 // Stores and streams the output of jobs. Each job has one numbered list of entries for all of its attempts. Corvo keeps
 // the newest 1 MiB of that list until the job is deleted.
 type OutputServiceServer interface {
-	// Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-	// fails independently of the others, and the request is safe to retry.
+	// Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+	// or fails independently of the others, and the request is safe to retry.
 	AppendOutput(context.Context, *AppendOutputRequest) (*AppendOutputResponse, error)
 	// Streams a job's output, oldest entry first. Browsers can get the same entries as server-sent events from
 	// `GET /api/v1/jobs/{job_id}/output`.

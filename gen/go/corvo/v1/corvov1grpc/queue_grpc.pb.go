@@ -54,9 +54,9 @@ type QueueServiceClient interface {
 	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
 	// are zero and it has no creation time.
 	GetQueue(ctx context.Context, in *GetQueueRequest, opts ...grpc.CallOption) (*GetQueueResponse, error)
-	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-	// does not need the search index.
+	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+	// steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+	// method does not need the search index.
 	ListWaitingSteps(ctx context.Context, in *ListWaitingStepsRequest, opts ...grpc.CallOption) (*ListWaitingStepsResponse, error)
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
@@ -67,8 +67,8 @@ type QueueServiceClient interface {
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
 	DrainQueue(ctx context.Context, in *DrainQueueRequest, opts ...grpc.CallOption) (*DrainQueueResponse, error)
-	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-	// those that have recorded a step, and the child jobs that a step has enqueued.
+	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+	// These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(ctx context.Context, in *ClearQueueRequest, opts ...grpc.CallOption) (*ClearQueueResponse, error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
 	// does not exist.
@@ -88,8 +88,8 @@ type QueueServiceClient interface {
 	CountQueues(ctx context.Context, in *CountQueuesRequest, opts ...grpc.CallOption) (*CountQueuesResponse, error)
 	// Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
 	PauseQueues(ctx context.Context, in *PauseQueuesRequest, opts ...grpc.CallOption) (*PauseQueuesResponse, error)
-	// Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-	// pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+	// Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+	// another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
 	ResumeQueues(ctx context.Context, in *ResumeQueuesRequest, opts ...grpc.CallOption) (*ResumeQueuesResponse, error)
 	// Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
 	ClearQueues(ctx context.Context, in *ClearQueuesRequest, opts ...grpc.CallOption) (*ClearQueuesResponse, error)
@@ -287,9 +287,9 @@ type QueueServiceServer interface {
 	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
 	// are zero and it has no creation time.
 	GetQueue(context.Context, *GetQueueRequest) (*GetQueueResponse, error)
-	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-	// with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-	// does not need the search index.
+	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+	// steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+	// method does not need the search index.
 	ListWaitingSteps(context.Context, *ListWaitingStepsRequest) (*ListWaitingStepsResponse, error)
 	// Pauses a queue, so that workers receive no jobs from it. You can still enqueue jobs, and running jobs continue.
 	// Corvo creates the queue if it does not exist.
@@ -300,8 +300,8 @@ type QueueServiceServer interface {
 	// Lets a queue's running jobs finish without starting new jobs. This has the same effect as `PauseQueue`, but emits a
 	// `queue_drained` event.
 	DrainQueue(context.Context, *DrainQueueRequest) (*DrainQueueResponse, error)
-	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-	// those that have recorded a step, and the child jobs that a step has enqueued.
+	// Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+	// These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
 	ClearQueue(context.Context, *ClearQueueRequest) (*ClearQueueResponse, error)
 	// Deletes a queue together with all of its jobs, settings and unique keys. The request succeeds even if the queue
 	// does not exist.
@@ -321,8 +321,8 @@ type QueueServiceServer interface {
 	CountQueues(context.Context, *CountQueuesRequest) (*CountQueuesResponse, error)
 	// Pauses all queues that match a pattern, including those that are created later, until you resume the same pattern.
 	PauseQueues(context.Context, *PauseQueuesRequest) (*PauseQueuesResponse, error)
-	// Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-	// pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+	// Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+	// another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
 	ResumeQueues(context.Context, *ResumeQueuesRequest) (*ResumeQueuesResponse, error)
 	// Works like `ClearQueue` for all queues that match a pattern. You must repeat the pattern in `confirm`.
 	ClearQueues(context.Context, *ClearQueuesRequest) (*ClearQueuesResponse, error)

@@ -37,8 +37,8 @@ const (
 // Controls how the groups and priorities of a queue share its workers, and reports the demand for autoscalers. A job
 // names its group in `flow.group`.
 type SchedulingServiceClient interface {
-	// Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-	// share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+	// Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+	// default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
 	SetGroupWeight(ctx context.Context, in *SetGroupWeightRequest, opts ...grpc.CallOption) (*SetGroupWeightResponse, error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
 	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
@@ -50,9 +50,8 @@ type SchedulingServiceClient interface {
 	// Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
 	// while it has unfinished jobs or its own weight.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
-	// Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-	// queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-	// a limit.
+	// Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+	// queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
 	GetDemand(ctx context.Context, in *GetDemandRequest, opts ...grpc.CallOption) (*GetDemandResponse, error)
 }
 
@@ -121,8 +120,8 @@ func (c *schedulingServiceClient) GetDemand(ctx context.Context, in *GetDemandRe
 // Controls how the groups and priorities of a queue share its workers, and reports the demand for autoscalers. A job
 // names its group in `flow.group`.
 type SchedulingServiceServer interface {
-	// Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-	// share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+	// Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+	// default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
 	SetGroupWeight(context.Context, *SetGroupWeightRequest) (*SetGroupWeightResponse, error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
 	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
@@ -134,9 +133,8 @@ type SchedulingServiceServer interface {
 	// Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
 	// while it has unfinished jobs or its own weight.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
-	// Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-	// queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-	// a limit.
+	// Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+	// queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
 	GetDemand(context.Context, *GetDemandRequest) (*GetDemandResponse, error)
 	mustEmbedUnimplementedSchedulingServiceServer()
 }

@@ -43,18 +43,18 @@ type StepServiceClient interface {
 	WriteSteps(ctx context.Context, in *WriteStepsRequest, opts ...grpc.CallOption) (*WriteStepsResponse, error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(ctx context.Context, in *ListStepsRequest, opts ...grpc.CallOption) (*ListStepsResponse, error)
-	// Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
-	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
-	// the response is empty.
+	// Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
+	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
+	// has not finished, the response is empty.
 	PreviewRetry(ctx context.Context, in *PreviewRetryRequest, opts ...grpc.CallOption) (*PreviewRetryResponse, error)
-	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
-	// steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
+	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
+	// waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
-	// name has room for up to 1,000 signals and 4 MiB.
+	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
+	// job can keep up to 1,000 signals and 4 MiB under one name.
 	SignalJob(ctx context.Context, in *SignalJobRequest, opts ...grpc.CallOption) (*SignalJobResponse, error)
-	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
-	// request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
+	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
 	DeleteSignals(ctx context.Context, in *DeleteSignalsRequest, opts ...grpc.CallOption) (*DeleteSignalsResponse, error)
 }
 
@@ -129,18 +129,18 @@ type StepServiceServer interface {
 	WriteSteps(context.Context, *WriteStepsRequest) (*WriteStepsResponse, error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(context.Context, *ListStepsRequest) (*ListStepsResponse, error)
-	// Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
-	// nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
-	// the response is empty.
+	// Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
+	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
+	// has not finished, the response is empty.
 	PreviewRetry(context.Context, *PreviewRetryRequest) (*PreviewRetryResponse, error)
-	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
-	// steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
+	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
+	// waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
 	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
-	// name has room for up to 1,000 signals and 4 MiB.
+	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
+	// job can keep up to 1,000 signals and 4 MiB under one name.
 	SignalJob(context.Context, *SignalJobRequest) (*SignalJobResponse, error)
-	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
-	// request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
+	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
 	DeleteSignals(context.Context, *DeleteSignalsRequest) (*DeleteSignalsResponse, error)
 	mustEmbedUnimplementedStepServiceServer()
 }

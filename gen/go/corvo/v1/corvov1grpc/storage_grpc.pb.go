@@ -32,8 +32,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-// these settings and the disk space that the queue uses.
+// Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+// returns these settings and the disk space that the queue uses.
 type StorageServiceClient interface {
 	// Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you omit stay as
 	// they are. The change also applies to jobs that have already finished, so a shorter retention deletes jobs.
@@ -41,8 +41,9 @@ type StorageServiceClient interface {
 	// Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are older than
 	// those defaults are deleted.
 	RemoveRetention(ctx context.Context, in *RemoveRetentionRequest, opts ...grpc.CallOption) (*RemoveRetentionResponse, error)
-	// Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-	// reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+	// Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+	// text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+	// space.
 	SetTextIndex(ctx context.Context, in *SetTextIndexRequest, opts ...grpc.CallOption) (*SetTextIndexResponse, error)
 }
 
@@ -88,8 +89,8 @@ func (c *storageServiceClient) SetTextIndex(ctx context.Context, in *SetTextInde
 // All implementations must embed UnimplementedStorageServiceServer
 // for forward compatibility.
 //
-// Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
-// these settings and the disk space that the queue uses.
+// Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+// returns these settings and the disk space that the queue uses.
 type StorageServiceServer interface {
 	// Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you omit stay as
 	// they are. The change also applies to jobs that have already finished, so a shorter retention deletes jobs.
@@ -97,8 +98,9 @@ type StorageServiceServer interface {
 	// Removes a queue's own retention settings, so that the server's defaults apply to it again. Jobs that are older than
 	// those defaults are deleted.
 	RemoveRetention(context.Context, *RemoveRetentionRequest) (*RemoveRetentionResponse, error)
-	// Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-	// reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+	// Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+	// text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+	// space.
 	SetTextIndex(context.Context, *SetTextIndexRequest) (*SetTextIndexResponse, error)
 	mustEmbedUnimplementedStorageServiceServer()
 }

@@ -33,12 +33,12 @@ const (
 //
 // Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
 // yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-// and each request concerns the one namespace that it selects.
+// and each request applies to a single namespace.
 type UndeleteServiceClient interface {
-	// Says which of a backup's jobs the server no longer has, and identifies the server's history.
+	// Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
 	FindMissingJobs(ctx context.Context, in *FindMissingJobsRequest, opts ...grpc.CallOption) (*FindMissingJobsResponse, error)
-	// Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-	// is still freeing the jobs of a cleared queue.
+	// Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+	// is still removing the jobs of a cleared queue.
 	UndeleteJobs(ctx context.Context, in *UndeleteJobsRequest, opts ...grpc.CallOption) (*UndeleteJobsResponse, error)
 }
 
@@ -76,12 +76,12 @@ func (c *undeleteServiceClient) UndeleteJobs(ctx context.Context, in *UndeleteJo
 //
 // Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
 // yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
-// and each request concerns the one namespace that it selects.
+// and each request applies to a single namespace.
 type UndeleteServiceServer interface {
-	// Says which of a backup's jobs the server no longer has, and identifies the server's history.
+	// Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
 	FindMissingJobs(context.Context, *FindMissingJobsRequest) (*FindMissingJobsResponse, error)
-	// Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-	// is still freeing the jobs of a cleared queue.
+	// Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+	// is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *UndeleteJobsRequest) (*UndeleteJobsResponse, error)
 	mustEmbedUnimplementedUndeleteServiceServer()
 }

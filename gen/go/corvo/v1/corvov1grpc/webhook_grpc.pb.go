@@ -69,8 +69,8 @@ type WebhookServiceClient interface {
 	// Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
 	// Anyone who has the secret can forge a callback, so the audit log records this request.
 	RevealCallbackSecret(ctx context.Context, in *RevealCallbackSecretRequest, opts ...grpc.CallOption) (*RevealCallbackSecretResponse, error)
-	// Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-	// callbacks, so let your endpoint accept both secrets first.
+	// Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+	// attempts of earlier callbacks, so make your endpoint accept both secrets first.
 	SetCallbackSecret(ctx context.Context, in *SetCallbackSecretRequest, opts ...grpc.CallOption) (*SetCallbackSecretResponse, error)
 }
 
@@ -198,8 +198,8 @@ type WebhookServiceServer interface {
 	// Returns the secret that signs the callbacks of your namespace's jobs. Corvo generates it when it is first needed.
 	// Anyone who has the secret can forge a callback, so the audit log records this request.
 	RevealCallbackSecret(context.Context, *RevealCallbackSecretRequest) (*RevealCallbackSecretResponse, error)
-	// Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-	// callbacks, so let your endpoint accept both secrets first.
+	// Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+	// attempts of earlier callbacks, so make your endpoint accept both secrets first.
 	SetCallbackSecret(context.Context, *SetCallbackSecretRequest) (*SetCallbackSecretResponse, error)
 	mustEmbedUnimplementedWebhookServiceServer()
 }

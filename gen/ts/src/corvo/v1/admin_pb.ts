@@ -215,7 +215,7 @@ export type ImportJobsRequest = Message<"corvo.v1.ImportJobsRequest"> & {
   namespace: string;
 
   /**
-   * Imports only the jobs that were in one of these states, and keeps the times of scheduled jobs. If you omit this
+   * Imports only the jobs that were in one of these states, and keeps the run times of scheduled jobs. If you omit this
    * field, every job is enqueued to run immediately, including jobs that had already finished.
    *
    * @generated from field: repeated string state = 3;
@@ -288,8 +288,8 @@ export const ImportJobsResponseSchema: GenMessage<ImportJobsResponse> = /*@__PUR
 export type PurgeJobsRequest = Message<"corvo.v1.PurgeJobsRequest"> & {
   /**
    * Deletes the completed, dead and cancelled jobs that finished more than this long ago, for example `24h`. Use `0s`
-   * to delete all finished jobs. The age applies whatever a queue's own retention is. By default, only jobs whose
-   * retention has expired are deleted.
+   * to delete all finished jobs. This age overrides each queue's own retention. By default, only jobs whose retention
+   * has expired are deleted.
    *
    * @generated from field: string older_than = 1;
    */
@@ -457,9 +457,9 @@ export const AdminService: GenService<{
     output: typeof ImportJobsResponseSchema;
   },
   /**
-   * Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is freed
-   * in the background, which can take as long as the server's `--erase-within` for files that also hold other jobs. If
-   * you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
+   * Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
+   * freed in the background. For files that also hold other jobs, this can take as long as the server's
+   * `--erase-within`. If you select a namespace other than `default`, the request fails with `INVALID_VALUE`.
    *
    * @generated from rpc corvo.v1.AdminService.PurgeJobs
    */

@@ -279,7 +279,7 @@ export type ReplayJobResponse = Message<"corvo.v1.ReplayJobResponse"> & {
   logIndex: bigint;
 
   /**
-   * The ID of the job, if the request identified it by a key.
+   * The ID of the original job, if the request identified it by a key.
    *
    * @generated from field: string resolved_job_id = 193;
    */

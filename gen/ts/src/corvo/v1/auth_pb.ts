@@ -510,9 +510,9 @@ export type DeleteApiKeyRequest = Message<"corvo.v1.DeleteApiKeyRequest"> & {
   keyHash: string;
 
   /**
-   * A safety check for clients that looked up the key's hash by its name. If you pass the name here, `key_hash` must be
-   * a hash. The request then fails if the key has been renamed, or if the name is itself the secret of another key that
-   * you can see.
+   * The key's name, as a safety check if you used that name to look up the hash. If you set this field, `key_hash` must
+   * be a hash. The request then fails if the key has been renamed, or if the name is itself the secret of another key
+   * that you can see.
    *
    * @generated from field: string by_name = 101;
    */
@@ -1421,9 +1421,10 @@ export type AuditLog = Message<"corvo.v1.AuditLog"> & {
   note: string;
 
   /**
-   * What an approval, a rejection or a revision has decided, for example `approved hold_mjx3k2a1_2f5_1 (kind
-   * reservation, step "draft", $6)`. It does not include the text of a question, because that is erased with its job.
-   * For a bulk action, it has the action, the filter and the number of jobs.
+   * The decision, if the request was an approval, a rejection or a revision, for example
+   * `approved hold_mjx3k2a1_2f5_1 (kind reservation, step "draft", $6)`. It does not include the text of a question,
+   * because that text is erased with its job. For a bulk action, this field has the action, the filter and the number
+   * of jobs.
    *
    * @generated from field: string decision = 120;
    */
@@ -1889,8 +1890,8 @@ export const AuthService: GenService<{
     output: typeof FinishProviderSignInResponseSchema;
   },
   /**
-   * Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of the
-   * namespace `default`, and up to 1,000 entries of each other namespace.
+   * Returns the audit log, which records who changed what, newest first. Corvo keeps the most recent 10,000 entries of
+   * the namespace `default`, and up to 1,000 entries of each other namespace.
    *
    * @generated from rpc corvo.v1.AuthService.ListAuditLogs
    */

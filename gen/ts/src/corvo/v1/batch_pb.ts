@@ -336,8 +336,8 @@ export type Batch = Message<"corvo.v1.Batch"> & {
   callbackQueue: string;
 
   /**
-   * The payload of the callback job. Once the batch has completed, only that job has the payload, so that deleting the
-   * job erases it.
+   * The payload of the callback job. Once the batch has completed, only the callback job stores the payload, so
+   * deleting that job erases it.
    *
    * @generated from field: string callback_payload_json = 10;
    */
@@ -810,7 +810,7 @@ export const GetChildrenRequestSchema: GenMessage<GetChildrenRequest> = /*@__PUR
  */
 export type GetChildrenResponse = Message<"corvo.v1.GetChildrenResponse"> & {
   /**
-   * The number of children, including deleted ones. All counts return to 0 when the server's retention has passed
+   * The number of children, including deleted ones. All counts reset to 0 when the server's retention period has passed
    * since the last child finished.
    *
    * @generated from field: int64 total = 1;
@@ -911,8 +911,8 @@ export const BatchService: GenService<{
     output: typeof SealBatchResponseSchema;
   },
   /**
-   * Returns a batch with the number of its jobs in each outcome. A finished batch remains available until the retention
-   * period has passed.
+   * Returns a batch with its job counts by outcome. A finished batch remains available until the retention period has
+   * passed.
    *
    * @generated from rpc corvo.v1.BatchService.GetBatch
    */

@@ -254,7 +254,8 @@ export type SetBudgetRequest = Message<"corvo.v1.SetBudgetRequest"> & {
 
   /**
    * The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
-   * and names a queue such as `acme::mail`, the budget belongs to the server, so that namespace cannot change it.
+   * and names a queue such as `acme::mail`, the budget belongs to the server, and the namespace `acme` cannot change
+   * it.
    *
    * @generated from field: string namespace = 112;
    */
@@ -336,7 +337,8 @@ export type DeleteBudgetRequest = Message<"corvo.v1.DeleteBudgetRequest"> & {
 
   /**
    * The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
-   * and names a queue such as `acme::mail`, the budget belongs to the server, so that namespace cannot change it.
+   * and names a queue such as `acme::mail`, the budget belongs to the server, and the namespace `acme` cannot change
+   * it.
    *
    * @generated from field: string namespace = 112;
    */
@@ -741,7 +743,7 @@ export const GetBillingSummaryResponseSchema: GenMessage<GetBillingSummaryRespon
 export const BudgetService: GenService<{
   /**
    * Returns your namespace's budgets, sorted by scope and target. Callers in the `default` namespace also see
-   * server-wide budgets that do not refer to other namespaces, and its admins see all budgets.
+   * server-wide budgets that do not refer to other namespaces. Admins of `default` see all budgets.
    *
    * @generated from rpc corvo.v1.BudgetService.ListBudgets
    */
@@ -754,8 +756,9 @@ export const BudgetService: GenService<{
    * Creates a budget, or updates the budget that has the same scope and target. An update keeps the settings that you
    * omit. If you raise a limit, the jobs that it was holding can run again.
    *
-   * A new daily limit starts with what its queues have spent today, without their jobs' children in other queues. For a
-   * tag, it starts at zero. A new per-job limit of a queue or tag does not cover jobs that have already finished.
+   * A new daily limit counts what its queues have already spent today, but not what child jobs have spent in other
+   * queues. A tag's new daily limit counts from zero. A new per-job limit for a queue or tag does not cover jobs that
+   * have already finished.
    *
    * @generated from rpc corvo.v1.BudgetService.SetBudget
    */

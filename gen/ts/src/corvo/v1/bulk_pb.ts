@@ -28,16 +28,17 @@ export const file_corvo_v1_bulk: GenFile = /*@__PURE__*/
 export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
   /**
    * The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-   * `reject`. The last two apply to each job's first hold, and skip jobs that were held again after they were selected or
-   * previewed. They never answer a question or grant a reservation.
+   * `reject`. The actions `approve` and `reject` apply to the first hold that each job lists, and skip jobs that were
+   * held again after they were selected or previewed. They never answer a step's question or grant a budget
+   * reservation.
    *
    * @generated from field: string action = 1;
    */
   action: string;
 
   /**
-   * The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored. An empty list cannot be
-   * combined with them.
+   * The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored. You cannot combine an empty
+   * list with either of those fields.
    *
    * @generated from field: repeated string job_ids = 2;
    */
@@ -113,8 +114,8 @@ export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
   note: string;
 
   /**
-   * Makes the `cancel` action stop jobs with steps and their children at once. By default their handlers receive the
-   * cancellation first, so that they can undo their steps.
+   * Makes the `cancel` action immediately stop jobs that have steps, along with their children. By default their
+   * handlers receive the cancellation first, so that they can undo their steps.
    *
    * @generated from field: bool force = 165;
    */
@@ -375,7 +376,8 @@ export type BulkGroup = Message<"corvo.v1.BulkGroup"> & {
   count: bigint;
 
   /**
-   * The kind of the jobs' first hold, which an approval or rejection would decide. It is empty unless they are held.
+   * The kind of the first hold that these jobs list. An approval or rejection would apply to that hold. The field is
+   * empty unless the jobs are held.
    *
    * @generated from field: string hold_kind = 4;
    */
@@ -580,7 +582,7 @@ export type BulkTask = Message<"corvo.v1.BulkTask"> & {
   spreadMs: bigint;
 
   /**
-   * True if a `cancel` action stops jobs with steps at once.
+   * True if a `cancel` action immediately stops jobs that have steps.
    *
    * @generated from field: bool force = 165;
    */
@@ -747,7 +749,8 @@ export type BulkItemOutcome = Message<"corvo.v1.BulkItemOutcome"> & {
   /**
    * `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
    * `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps and has
-   * completed or compensated, so you must retry it by itself with `from_step` or `from_start`.
+   * completed, rolled back, or compensated for a failure or cancellation. Retry such a job individually with
+   * `from_step` or `from_start`.
    *
    * @generated from field: string outcome = 2;
    */

@@ -66,8 +66,8 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
    * The overall health, which is normally `healthy`. `degraded` means that everything works but a node is not
    * responding. `read_only` means that new jobs are rejected because disk or memory is full. `no_leader` means that the
    * cluster has no leader. `copying` means that this node is copying data from the leader, and `starting` means that it
-   * is not ready yet. `frozen` means that all writes are rejected, because the server runs with `--inspect` or another
-   * server has restored its backup and taken its place.
+   * is not ready yet. `frozen` means that all writes are rejected, because the server runs with `--inspect` or has been
+   * replaced by a server that was restored from its backup.
    *
    * @generated from field: string status = 3;
    */
@@ -277,8 +277,8 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
   diskUsage?: DiskUsage | undefined;
 
   /**
-   * The retention flags that are in effect. If the nodes have different flags, these are the values that keep the most
-   * jobs. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
+   * The retention flags that are in effect. If the nodes have different flags, the values that keep the most jobs
+   * apply. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
    * queues together.
    *
    * @generated from field: corvo.v1.Retention default_retention = 32;
@@ -309,8 +309,8 @@ export const GetClusterStatusResponseSchema: GenMessage<GetClusterStatusResponse
   messageDesc(file_corvo_v1_cluster, 1);
 
 /**
- * A server flag whose value differs between the nodes of a cluster, or a retention flag that no node has any more,
- * and whose last value therefore still applies.
+ * A server flag whose value differs between a cluster's nodes. It can also be a retention flag that has been removed
+ * from every node, in which case its last value still applies.
  *
  * @generated from message corvo.v1.SettingDifference
  */
@@ -323,8 +323,8 @@ export type SettingDifference = Message<"corvo.v1.SettingDifference"> & {
   flag: string;
 
   /**
-   * Each node's value by the node's name, such as `30d` or `not set`. A node that is down is listed with its last known
-   * value. A long value is shortened, and ends with a hash of the whole value.
+   * Each node's value, such as `30d` or `not set`, keyed by node name. A node that is down is listed with its last
+   * known value. A long value is shortened, and ends with a hash of the whole value.
    *
    * @generated from field: map<string, string> values = 2;
    */
@@ -479,8 +479,8 @@ export const LeaderChangeSchema: GenMessage<LeaderChange> = /*@__PURE__*/
   messageDesc(file_corvo_v1_cluster, 4);
 
 /**
- * What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really take, as
- * `du` does. The sizes of the log, the snapshots, the search index and the reserve can be 10 seconds old.
+ * What uses the space in a node's data directory. All sizes are in bytes, and count the space that files really take,
+ * as `du` does. The figures for the log, the snapshots, the search index and the reserved space can be 10 seconds old.
  *
  * @generated from message corvo.v1.DiskUsage
  */
@@ -800,8 +800,8 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
   behind: boolean;
 
   /**
-   * When the node's TLS certificate expires. If another certificate of its chain or all authorities in `--tls-client-ca`
-   * expire earlier, this is that time. It is not set if the node does not use TLS.
+   * When the node's TLS certificate expires. You get an earlier time if another certificate in the chain expires first,
+   * or if all certificate authorities in `--tls-client-ca` do. The field is not set if the node does not use TLS.
    *
    * @generated from field: google.protobuf.Timestamp certificate_expires_at = 31;
    */
@@ -830,15 +830,15 @@ export type ClusterNode = Message<"corvo.v1.ClusterNode"> & {
   copiedBytes: bigint;
 
   /**
-   * The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving one.
+   * The estimated size of the copy that the node is receiving, in bytes. It is 0 if the node is not receiving a copy.
    *
    * @generated from field: uint64 copy_total_bytes = 35;
    */
   copyTotalBytes: bigint;
 
   /**
-   * What the node has found in its archive, which holds finished jobs and large payloads. Only admins of the whole server
-   * see it.
+   * The result of the node's check for damage in its archive, which holds finished jobs and large payloads. Only admins
+   * of the whole server see it.
    *
    * @generated from field: corvo.v1.ArchiveStatus archive = 21;
    */
@@ -875,7 +875,8 @@ export const ClusterNodeSchema: GenMessage<ClusterNode> = /*@__PURE__*/
  */
 export type ContinuousBackupStatus = Message<"corvo.v1.ContinuousBackupStatus"> & {
   /**
-   * The number of the timeline that the cluster writes. It is 0 until the node has reached the bucket.
+   * The number of the timeline (a separate backup history in the bucket) that the cluster writes to. It is 0 until the
+   * node has reached the bucket.
    *
    * @generated from field: uint32 timeline = 1;
    */
@@ -949,36 +950,37 @@ export const DiskForecastSchema: GenMessage<DiskForecast> = /*@__PURE__*/
  */
 export type ArchiveStatus = Message<"corvo.v1.ArchiveStatus"> & {
   /**
-   * The damaged records that the node has not repaired yet, for example because another node is down.
+   * The number of damaged records that the node has not repaired yet, for example because another node is down.
    *
    * @generated from field: uint32 damaged_records = 1;
    */
   damagedRecords: number;
 
   /**
-   * The damaged records of which no node has an intact copy.
+   * The number of damaged records that have no intact copy on any node.
    *
    * @generated from field: uint32 lost_records = 2;
    */
   lostRecords: number;
 
   /**
-   * Up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its ID has zeros in that
-   * place. You can use such an ID to delete the job.
+   * Up to 20 of the jobs that the lost records belong to. If a job's creation time is unknown, its ID has zeros in
+   * place of that time. You can use such an ID to delete the job.
    *
    * @generated from field: repeated string lost_job_ids = 3;
    */
   lostJobIds: string[];
 
   /**
-   * The records that the node has repaired since it started.
+   * The number of records that the node has repaired since it started.
    *
    * @generated from field: uint32 repaired_records = 4;
    */
   repairedRecords: number;
 
   /**
-   * When the node last finished reading its whole archive. It is absent until the first check after a start has ended.
+   * When the node last finished reading its whole archive. After the node starts, it is not set until the first check
+   * has finished.
    *
    * @generated from field: google.protobuf.Timestamp checked_at = 5;
    */
@@ -1728,7 +1730,7 @@ export const ClusterService: GenService<{
     output: typeof TransferLeadershipResponseSchema;
   },
   /**
-   * Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, also if the
+   * Moves the leadership of all shards away from a node, and keeps it away until you call `UndrainNode`, even if the
    * node restarts. The node still stores data, votes and forwards requests, and it leads if no other node can. The
    * request waits up to 5 seconds for the handover, and is safe to retry. It fails with `NOT_FOUND` if there is no such
    * node, and with `WRONG_STATE` if all other voting nodes are drained.
@@ -1762,7 +1764,7 @@ export const ClusterService: GenService<{
   },
   /**
    * Stops giving new jobs to a worker, and lets it finish its running jobs. The worker learns of the command with its
-   * next heartbeat, and any fetch that it has waiting returns empty. The command survives server restarts. It stays in
+   * next heartbeat, and its waiting fetch requests return no jobs. The command survives server restarts. It stays in
    * effect for 7 days, unless you call `ResumeWorker` or the worker reports that it is exiting.
    *
    * @generated from rpc corvo.v1.ClusterService.QuietWorker

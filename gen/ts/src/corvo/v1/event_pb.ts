@@ -170,7 +170,8 @@ export enum EventType {
   FAILED = 4,
 
   /**
-   * Someone retried a job manually, or a retried parent has continued its child. Such a child keeps its delay.
+   * Someone retried a job manually, or a child job resumed because its parent was retried. Such a child keeps its
+   * delay.
    *
    * @generated from enum value: EVENT_TYPE_RETRIED = 5;
    */
@@ -402,7 +403,8 @@ export enum EventType {
   SIGNALLED = 37,
 
   /**
-   * A job with steps was asked to cancel. It finishes once its handler has had the chance to undo those steps.
+   * Cancellation was requested for a job that has steps. The job finishes once its handler has had the chance to undo
+   * those steps.
    *
    * @generated from enum value: EVENT_TYPE_CANCELLING = 38;
    */

@@ -124,34 +124,34 @@ export const ExplainReasonSchema: GenMessage<ExplainReason> = /*@__PURE__*/
   messageDesc(file_corvo_v1_explain, 0);
 
 /**
- * The job at the end of a chain of waits, and why that job has not finished.
+ * The job that ultimately blocks the explained job, and why it has not finished.
  *
  * @generated from message corvo.v1.RootCause
  */
 export type RootCause = Message<"corvo.v1.RootCause"> & {
   /**
-   * The ID of that job.
+   * The ID of the blocking job.
    *
    * @generated from field: string job_id = 1;
    */
   jobId: string;
 
   /**
-   * The queue that it belongs to.
+   * The blocking job's queue.
    *
    * @generated from field: string queue = 2;
    */
   queue: string;
 
   /**
-   * Its most important reason, with a remedy if there is one.
+   * The main reason why the blocking job has not finished, with a remedy if there is one.
    *
    * @generated from field: corvo.v1.ExplainReason reason = 3;
    */
   reason?: ExplainReason | undefined;
 
   /**
-   * The IDs of the first 10 jobs between the explained job and that job, each of which waits for the next.
+   * The IDs of the first 10 jobs between the explained job and the blocking job, each of which waits for the next.
    *
    * @generated from field: repeated string via_job_ids = 4;
    */
@@ -267,8 +267,9 @@ export type ExplainJobResponse = Message<"corvo.v1.ExplainJobResponse"> & {
   estimatedStartAt?: Timestamp | undefined;
 
   /**
-   * Where the waiting ends, if the job waits for a child, a dependency or an earlier job of its sequence. Of several such
-   * jobs, it names one that needs someone to act. It is not set in a deadlock, or if you cannot access that job's queue.
+   * The job that ultimately blocks this job, if this job waits for a child, a dependency or an earlier job of its
+   * sequence. If several jobs block it, Corvo prefers one that needs someone to act. The field is not set in a
+   * deadlock, or if you cannot access the blocking job's queue.
    *
    * @generated from field: corvo.v1.RootCause root_cause = 170;
    */
@@ -456,9 +457,9 @@ export enum ExplainReasonCode {
   WORKERS_BUSY = 21,
 
   /**
-   * A key of one of the job's limits is closed. `name` is the limit, `key` is the key, and `detail` is the key's state.
-   * `limit` is the capacity and `current` is how much of it is in use. `job_ids` and `workers` list some of the jobs
-   * that are using it, and `until` says when the key opens, if that is known.
+   * One of the job's limits is not letting jobs with this key start. `name` is the limit, `key` is the key, and
+   * `detail` is the key's state. `limit` is the capacity and `current` is how much of it is in use. `job_ids` and
+   * `workers` list some of the jobs that are using it, and `until` says when jobs can start again, if known.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_LIMIT = 22;
    */
@@ -482,22 +483,23 @@ export enum ExplainReasonCode {
 
   /**
    * The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first jobs of
-   * the cycle. Corvo prevents such cycles, except among thousands of linked jobs.
+   * the cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_DEADLOCK = 25;
    */
   DEADLOCK = 25,
 
   /**
-   * The job is waiting for the signal given in `key`, but the step given in `name` has taken such a signal, or will take
-   * the next one. `at` says when it took the signal.
+   * The job is waiting for the signal given in `key`, but another step, given in `name`, has consumed that signal or is
+   * first in line for it. `at` says when that step consumed the signal.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_SIGNAL_TAKEN = 26;
    */
   SIGNAL_TAKEN = 26,
 
   /**
-   * The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons say what it is waiting for.
+   * The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons in the response say
+   * what the job is waiting for.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_CANCELLING = 27;
    */

@@ -24,8 +24,8 @@ export const file_corvo_v1_flow: GenFile = /*@__PURE__*/
  */
 export type Flow = Message<"corvo.v1.Flow"> & {
   /**
-   * The limits that the job must fit into before it starts. A job can use up to 4 limits, and each limit only once.
-   * Create the limits with `PutLimit` first.
+   * The limits that must have free capacity before the job starts. A job can use up to 4 limits, and each limit only
+   * once. Create the limits with `PutLimit` first.
    *
    * @generated from field: repeated corvo.v1.LimitUse limits = 1;
    */
@@ -69,7 +69,7 @@ export type LimitUse = Message<"corvo.v1.LimitUse"> & {
   name: string;
 
   /**
-   * The key that the job counts against, such as a customer's ID. Every key has the limit's whole capacity. Omit the
+   * The key that the job counts against, such as a customer's ID. The limit applies to each key separately. Omit the
    * key for a limit that all jobs share.
    *
    * @generated from field: string key = 2;
@@ -92,8 +92,8 @@ export const LimitUseSchema: GenMessage<LimitUse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_flow, 1);
 
 /**
- * Runs the jobs of a queue that have the same key one at a time, in the order in which they were enqueued. The first
- * job stays first while it is scheduled, retrying or held.
+ * Runs the jobs of a queue that have the same key one at a time, in the order in which they were enqueued. Later jobs
+ * wait even while the first job is scheduled, retrying or held.
  *
  * @generated from message corvo.v1.Sequence
  */
@@ -128,8 +128,8 @@ export type Sequence = Message<"corvo.v1.Sequence"> & {
   size: number;
 
   /**
-   * Holds the job when it has failed for good, so that later jobs wait until you approve, reject, cancel or delete it.
-   * By default, the job becomes dead and the sequence continues.
+   * Holds the job when it has failed permanently, so that later jobs wait until you approve, reject, cancel or delete
+   * it. By default, the job becomes dead and the sequence continues.
    *
    * @generated from field: bool hold_on_failure = 5;
    */
@@ -158,9 +158,9 @@ export type LimitReport = Message<"corvo.v1.LimitReport"> & {
   name: string;
 
   /**
-   * The attempt's real cost, such as the tokens that a model used. The key's rate limit is corrected by the difference
-   * from the cost that was charged at the start. The real cost can be 0, and does not affect the concurrency limit.
-   * However high the cost is, it delays the key's next job by at most a day.
+   * The attempt's real cost, such as the tokens that a model used. Corvo adjusts the key's rate limit by the difference
+   * between this cost and the cost charged when the job started. The real cost can be 0, and does not affect the
+   * concurrency limit. However high the cost is, it delays the key's next job by at most a day.
    *
    * @generated from field: optional uint32 cost = 2;
    */
@@ -215,7 +215,7 @@ export enum SequenceMode {
   /**
    * The payload must be a JSON array. If the latest job has never been leased, held or moved and has room, the items
    * are appended to its payload and no job is created. A job becomes due when its delay has passed, or as soon as it is
-   * full, which means that it has `size` items or that the next items would take it beyond 256 KiB.
+   * full. A job is full when it has `size` items, or when the next items would take it beyond 256 KiB.
    *
    * @generated from enum value: SEQUENCE_MODE_COLLECT = 3;
    */

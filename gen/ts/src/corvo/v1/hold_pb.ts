@@ -24,8 +24,8 @@ export const file_corvo_v1_hold: GenFile = /*@__PURE__*/
  */
 export type Hold = Message<"corvo.v1.Hold"> & {
   /**
-   * The hold's ID, which starts with `hold_`. Pass it with your decision. A hold never changes: if the job is revised,
-   * runs again after it has finished, or asks another question, it gets a hold with a new ID.
+   * The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never changes: if the
+   * job is revised, runs again after it has finished, or asks another question, the job gets a hold with a new ID.
    *
    * @generated from field: string id = 1;
    */
@@ -144,14 +144,14 @@ export enum HoldKind {
   BUDGET = 6,
 
   /**
-   * The job or one of its ancestors has cost more than one job may. The hold ends by itself if that limit is lifted.
+   * The job or one of its ancestors has exceeded a per-job cost limit. The hold ends by itself if that limit is lifted.
    *
    * @generated from enum value: HOLD_KIND_JOB_BUDGET = 7;
    */
   JOB_BUDGET = 7,
 
   /**
-   * A step wants to reserve an amount that does not fit. The hold ends by itself when the amount fits.
+   * A step wants to reserve more money than is available. The hold ends by itself when enough is available.
    *
    * @generated from enum value: HOLD_KIND_RESERVATION = 8;
    */
@@ -193,10 +193,11 @@ export enum HoldKind {
   IMPORTED = 13,
 
   /**
-   * The job was retried or revised in a way that needs a reviewer. It would repeat work under an earlier approval, or replace
-   * a child job although one of its descendants was held, rejected or moved, or has not undone its steps. A retry also gets
-   * this hold if it repeats a step and keeps the unfinished child of a later call, or continues a child whose work it may
-   * have undone. So does a job that starts again after a rollback, if it still has a signal or a checkpoint from before.
+   * The job was retried or revised in a way that needs a reviewer. There are five cases. The job would repeat work
+   * under an earlier approval. It would replace a child job, although a descendant was held, rejected or moved, or has
+   * not undone its steps. A retry would repeat a step but keep a later step's unfinished child job. A retry would
+   * resume a child job whose work the job may have undone. Or the job would start again with a signal or checkpoint
+   * from before its rollback.
    *
    * @generated from enum value: HOLD_KIND_REPETITION = 14;
    */
@@ -217,7 +218,7 @@ export const HoldKindSchema: GenEnum<HoldKind> = /*@__PURE__*/
   enumDesc(file_corvo_v1_hold, 0);
 
 /**
- * Why `corvo undelete` has held a job. It determines how the hold ends.
+ * Why `corvo undelete` has held a job. The cause determines how the hold ends.
  *
  * @generated from enum corvo.v1.UndeleteCause
  */
@@ -230,7 +231,7 @@ export enum UndeleteCause {
   UNSPECIFIED = 0,
 
   /**
-   * The backup does not show whether the job has run since.
+   * The job may have run after the backup was taken.
    *
    * @generated from enum value: UNDELETE_CAUSE_OUTDATED = 1;
    */
@@ -244,7 +245,7 @@ export enum UndeleteCause {
   RUNNING = 2,
 
   /**
-   * The job's queue has lost its pause or its limits.
+   * The job's queue was paused or limited, and lost those settings when it was deleted.
    *
    * @generated from enum value: UNDELETE_CAUSE_QUEUE_DELETED = 3;
    */

@@ -298,7 +298,7 @@ export type Job = Message<"corvo.v1.Job"> & {
   agent?: AgentState | undefined;
 
   /**
-   * The reason of the job's first hold. It is empty unless the job is held.
+   * The reason for the first hold in `holds`. It is empty unless the job is held.
    *
    * @generated from field: string hold_reason = 28;
    */
@@ -461,8 +461,8 @@ export type Job = Message<"corvo.v1.Job"> & {
   suspended: boolean;
 
   /**
-   * Why the job is held, newest first, except that a question comes last. A finished job lists the holds that still
-   * need a decision, which hold it again if it is retried.
+   * The job's holds, newest first, except that a question comes last. A finished job lists the holds that still need a
+   * decision. They apply again if you retry the job.
    *
    * @generated from field: repeated corvo.v1.Hold holds = 163;
    */
@@ -483,7 +483,7 @@ export type Job = Message<"corvo.v1.Job"> & {
   idempotencyKey: string;
 
   /**
-   * The batch whose callback this job is, with its counters.
+   * If the job is a batch's callback, that batch and its job counts.
    *
    * @generated from field: corvo.v1.JobBatch callback_of = 171;
    */
@@ -694,27 +694,29 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
 
   /**
    * Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-   * it. Their functions get new idempotency keys as with `from_start`. You need `force` if the retry keeps work that the
-   * removed steps may have undone. By default, a job continues after its completed steps,
-   * and a job with steps that has completed or compensated for a failure is rejected with `WRONG_STATE`.
+   * it. The removed steps get new idempotency keys by the same rule as with `from_start`. You need `force` if the retry
+   * keeps work that the removed steps may have undone. By default, a job continues after its completed steps. That
+   * default fails with `WRONG_STATE` if a job with steps has completed, rolled back, or compensated for a failure or
+   * cancellation.
    *
    * @generated from field: string from_step = 120;
    */
   fromStep: string;
 
   /**
-   * Runs a finished job again from the beginning, by removing all of its steps. A function gets a new idempotency key
-   * if it has completed, or if the handler went on with further steps after its failure or cancellation.
+   * Runs a finished job again from the beginning, by removing all of its steps. A step gets a new idempotency key if
+   * its function has completed, or if the handler ran further steps after the function failed or was cancelled.
    *
    * @generated from field: bool from_start = 121;
    */
   fromStart: boolean;
 
   /**
-   * Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and not those
-   * that followed it. Without it, the job continues after its recorded steps even if it has completed or compensated.
-   * If the named step is a call that has not completed, it continues its child instead of starting a new one.
-   * You need the permission `jobs:approve`, because the records that are kept can contradict the new result.
+   * Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and later steps
+   * do not. Without `from_step`, the job continues after its recorded steps even if it has completed, or has
+   * compensated for a failure or cancellation. If the named step called a child job and has not completed, it resumes
+   * that child instead of starting a new child. You need the permission `jobs:approve`, because the records that are
+   * kept can contradict the new result.
    *
    * @generated from field: bool keep_steps = 122;
    */
@@ -722,19 +724,19 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
 
   /**
    * Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
-   * that work is repeated, which can charge a card whose refund has failed. By itself, it continues a rollback without the
-   * children that have not undone their steps, and skips the undos of their calls. Set it only if nothing is left to undo,
-   * or if you have undone it in another way. With `from_step`, it also confirms that none of the kept steps was undone.
-   * You need the permission `jobs:approve`.
+   * that work is repeated. For example, a card whose refund failed can be charged again. Without those options, `force`
+   * continues a rollback although some child jobs have not undone their steps. It skips the undos of the steps that
+   * called those children. Set `force` only if nothing is left to undo, or if you have undone it in another way. With
+   * `from_step`, it also confirms that none of the kept steps was undone. You need the permission `jobs:approve`.
    *
    * @generated from field: bool force = 124;
    */
   force: boolean;
 
   /**
-   * Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example, `scheduled`
-   * keeps a second click on "Send now" from repeating a job that has just completed. If you list `active`, a running job is
-   * taken from its worker, and can start again before its handler has stopped.
+   * Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
+   * `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
+   * `active`, a running job is taken from its worker, and can start again before its handler has stopped.
    *
    * @generated from field: repeated string if_state = 125;
    */
@@ -762,7 +764,7 @@ export type RetryJobResponse = Message<"corvo.v1.RetryJobResponse"> & {
   status: string;
 
   /**
-   * Why the job is held after the retry. It then runs only when that hold has ended, for example through `ApproveJob`.
+   * Why the job is held after the retry. The job runs only when that hold has ended, for example through `ApproveJob`.
    * The field is empty if the job is not held.
    *
    * @generated from field: string hold_reason = 2;
@@ -823,8 +825,8 @@ export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
   note: string;
 
   /**
-   * Stops a job with steps and its children at once. By default its handler receives the cancellation first, so that it
-   * can undo its steps.
+   * Immediately stops a job that has steps, along with its children. By default its handler receives the cancellation
+   * first, so that it can undo its steps.
    *
    * @generated from field: bool force = 159;
    */
@@ -845,8 +847,9 @@ export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*
  */
 export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
   /**
-   * `cancelled`, or `cancelling` if the job's handler has yet to find out. A running job without steps is cancelled
-   * immediately all the same. A job with steps finishes once its handler has undone them.
+   * `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without steps is
+   * cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler has undone
+   * them.
    *
    * @generated from field: string status = 1;
    */
@@ -1011,7 +1014,7 @@ export type ApproveJobResponse = Message<"corvo.v1.ApproveJobResponse"> & {
   status: string;
 
   /**
-   * Describes the decision in the words of the audit log.
+   * The decision, as the audit log describes it.
    *
    * @generated from field: string decision = 100;
    */
@@ -1118,9 +1121,9 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
   fromStart: boolean;
 
   /**
-   * Keeps the recorded steps, although they were computed from the old payload or checkpoint. If you replace either of
-   * those for a job with steps, you must set this field, `from_step` or `from_start`. The job then asks its questions
-   * again, whichever you choose. It requires `revise`.
+   * Keeps the recorded steps, although they were computed from the old payload or checkpoint. If you replace the
+   * payload or checkpoint of a job with steps, you must set this field, `from_step` or `from_start`. Whichever you
+   * choose, the job asks its questions again. This field requires `revise`.
    *
    * @generated from field: bool keep_steps = 128;
    */
@@ -1149,7 +1152,7 @@ export type RejectJobResponse = Message<"corvo.v1.RejectJobResponse"> & {
   status: string;
 
   /**
-   * Describes the decision in the words of the audit log.
+   * The decision, as the audit log describes it.
    *
    * @generated from field: string decision = 100;
    */
@@ -1558,11 +1561,11 @@ export const JobService: GenService<{
   },
   /**
    * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-   * scheduled or retrying job skips its delay. Use `if_state` to say which of these you expect. The request fails with
-   * `WRONG_STATE` if the job is pending, is active or has a hold other than a question, and with `ALREADY_EXISTS` if another job now
-   * holds its unique key. A job that was rejected, or that finished while it was waiting for a decision, is held again.
-   * A job's calls continue their child jobs. Retrying a child that is not detached fails with `WRONG_STATE`, unless the
-   * child is dead or cancelled and its parent can still use its outcome.
+   * scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
+   * `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
+   * if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
+   * approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
+   * detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
    * If the job has steps, `PreviewRetry` tells you which of them will run again.
    *
    * @generated from rpc corvo.v1.JobService.RetryJob
@@ -1573,11 +1576,11 @@ export const JobService: GenService<{
     output: typeof RetryJobResponseSchema;
   },
   /**
-   * Cancels a pending, scheduled, retrying or active job, or one that only a question, a budget or its failure in a
-   * sequence is holding. If the job is running, its worker finds out with the next heartbeat at the latest. A job that
-   * has recorded steps stays unfinished until its handler has had the chance to undo them, unless you set `force`.
-   * Without `force`, the step functions that it is running are not interrupted.
-   * You can ask that of a job with any hold, but its handler runs only when the hold has ended.
+   * Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
+   * budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
+   * latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
+   * you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
+   * cancellation without `force` under any hold, but its handler runs only when the hold has ended.
    *
    * @generated from rpc corvo.v1.JobService.CancelJob
    */
@@ -1587,8 +1590,9 @@ export const JobService: GenService<{
     output: typeof CancelJobResponseSchema;
   },
   /**
-   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already has
-   * a hold that only a decision can end and that outlasts a retry, such as another operator's or a policy's.
+   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
+   * has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
+   * approval policy.
    *
    * @generated from rpc corvo.v1.JobService.HoldJob
    */

@@ -19,7 +19,7 @@ export const file_corvo_v1_limit: GenFile = /*@__PURE__*/
   fileDesc("ChRjb3J2by92MS9saW1pdC5wcm90bxIIY29ydm8udjEizAIKBUxpbWl0EhQKBG5hbWUYASABKAlCBoq1GAIYARIWCgZxdWV1ZXMYAiADKAlCBoq1GAIYARITCgtjb25jdXJyZW5jeRgDIAEoDRIMCgRyYXRlGAQgASgNEhsKCXBlcmlvZF9tcxgFIAEoA0IIirUYBDICbXMSDQoFYnVyc3QYBiABKA0SGgoKdW5pdHNfdXNlZBgHIAEoA0IGirUYAhgBEhcKB3BlbmRpbmcYCCABKANCBoq1GAIYARIZCglvcGVuX2tleXMYCSABKANCBoq1GAIYARIZCglmdWxsX2tleXMYCiABKANCBoq1GAIYARIbCgtwYXVzZWRfa2V5cxgLIAEoA0IGirUYAhgBEhYKBnN0YXJ0cxgMIAEoA0IGirUYAhgBEhQKDGJ1cnN0X2lzX3NldBgNIAEoCBIQCghwYXR0ZXJucxgOIAMoCSLjAgoITGltaXRLZXkSEwoDa2V5GAEgASgJQgaKtRgCGAESLgoFc3RhdGUYAiABKA4yFy5jb3J2by52MS5MaW1pdEtleVN0YXRlQgaKtRgCGAESEwoLY29uY3VycmVuY3kYAyABKA0SDAoEcmF0ZRgEIAEoDRIbCglwZXJpb2RfbXMYBSABKANCCIq1GAQyAm1zEg0KBWJ1cnN0GAYgASgNEhIKCm92ZXJyaWRkZW4YByABKAgSGgoKdW5pdHNfdXNlZBgIIAEoA0IGirUYAhgBEhcKB3BlbmRpbmcYCSABKANCBoq1GAIYARIsCghvcGVuc19hdBgKIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJgoHaG9sZGVycxgLIAMoCzIVLmNvcnZvLnYxLkxpbWl0SG9sZGVyEiQKA293bhgMIAEoCzIXLmNvcnZvLnYxLkxpbWl0T3ZlcnJpZGUigQEKDUxpbWl0T3ZlcnJpZGUSGAoLY29uY3VycmVuY3kYASABKA1IAIgBARIRCgRyYXRlGAIgASgNSAGIAQESGwoJcGVyaW9kX21zGAMgASgDQgiKtRgEMgJtcxINCgVidXJzdBgEIAEoDUIOCgxfY29uY3VycmVuY3lCBwoFX3JhdGUiZQoLTGltaXRIb2xkZXISFgoGam9iX2lkGAEgASgJQgaKtRgCGAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIRCgl3b3JrZXJfaWQYAyABKAkSFAoEY29zdBgEIAEoDUIGirUYAhgBIsEDCg9QdXRMaW1pdFJlcXVlc3QSMwoEbmFtZRgBIAEoCUIlirUYIVgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIeCgZxdWV1ZXMYAiADKAlCDoq1GApoZKIBBVgBYP8BEiIKC2NvbmN1cnJlbmN5GAMgASgNQg2KtRgJeQAAAABlzc1BEhsKBHJhdGUYBCABKA1CDYq1GAl5AAAAAGXNzUESLQoJcGVyaW9kX21zGAUgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAAcJmUQRIcCgVidXJzdBgGIAEoDUINirUYCXkAAAAAZc3NQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEpUBCghwYXR0ZXJucxgHIAMoCUKCAYq1GH5oGaIBeVgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioiMgoQUHV0TGltaXRSZXNwb25zZRIeCgVsaW1pdBgBIAEoCzIPLmNvcnZvLnYxLkxpbWl0IloKD0dldExpbWl0UmVxdWVzdBIzCgRuYW1lGAEgASgJQiWKtRghWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qEhIKCW1pbl9pbmRleBi/ASABKAQiTgoQR2V0TGltaXRSZXNwb25zZRIeCgVsaW1pdBgBIAEoCzIPLmNvcnZvLnYxLkxpbWl0EhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASInChFMaXN0TGltaXRzUmVxdWVzdBISCgltaW5faW5kZXgYvwEgASgEIlkKEkxpc3RMaW1pdHNSZXNwb25zZRInCgZsaW1pdHMYASADKAsyDy5jb3J2by52MS5MaW1pdEIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKAAQoSRGVsZXRlTGltaXRSZXF1ZXN0EjUKBG5hbWUYASABKAlCJ4q1GCNABFgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIhUKE0RlbGV0ZUxpbWl0UmVzcG9uc2UixwIKElNldExpbWl0S2V5UmVxdWVzdBI1CgRuYW1lGAEgASgJQieKtRgjQARYAWBAkgEaW0EtWmEtejAtOV1bQS1aYS16MC05Ll8tXSoSFAoDa2V5GAIgASgJQgeKtRgDYP8BEicKC2NvbmN1cnJlbmN5GAMgASgNQg2KtRgJeQAAAABlzc1BSACIAQESIAoEcmF0ZRgEIAEoDUINirUYCXkAAAAAZc3NQUgBiAEBEi0KCXBlcmlvZF9tcxgFIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAAHCZlEESHAoFYnVyc3QYBiABKA1CDYq1GAl5AAAAAGXNzUESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCEIOCgxfY29uY3VycmVuY3lCBwoFX3JhdGUiNgoTU2V0TGltaXRLZXlSZXNwb25zZRIfCgNrZXkYASABKAsyEi5jb3J2by52MS5MaW1pdEtleSLJAQoUUGF1c2VMaW1pdEtleVJlcXVlc3QSNQoEbmFtZRgBIAEoCUInirUYI0AEWAFgQJIBGltBLVphLXowLTldW0EtWmEtejAtOS5fLV0qEhQKA2tleRgCIAEoCUIHirUYA2D/ARIvCgtkdXJhdGlvbl9tcxgDIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAIF5zHUISGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCI4ChVQYXVzZUxpbWl0S2V5UmVzcG9uc2USHwoDa2V5GAEgASgLMhIuY29ydm8udjEuTGltaXRLZXkimQEKFVJlc3VtZUxpbWl0S2V5UmVxdWVzdBI1CgRuYW1lGAEgASgJQieKtRgjQARYAWBAkgEaW0EtWmEtejAtOV1bQS1aYS16MC05Ll8tXSoSFAoDa2V5GAIgASgJQgeKtRgDYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiOQoWUmVzdW1lTGltaXRLZXlSZXNwb25zZRIfCgNrZXkYASABKAsyEi5jb3J2by52MS5MaW1pdEtleSKpAQoUTGlzdExpbWl0S2V5c1JlcXVlc3QSMwoEbmFtZRgBIAEoCUIlirUYIVgBYECSARpbQS1aYS16MC05XVtBLVphLXowLTkuXy1dKhIZCgNrZXkYAiABKAlCB4q1GANg/wFIAIgBARIlCgVsaW1pdBgDIAEoBUIWirUYEnEAAAAAAAAAAHkAAAAAAECPQBISCgltaW5faW5kZXgYvwEgASgEQgYKBF9rZXkibgoVTGlzdExpbWl0S2V5c1Jlc3BvbnNlEigKBGtleXMYASADKAsyEi5jb3J2by52MS5MaW1pdEtleUIGirUYAhgBEg8KB3NhbXBsZWQYAiABKAgSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABKqIBCg1MaW1pdEtleVN0YXRlEh8KG0xJTUlUX0tFWV9TVEFURV9VTlNQRUNJRklFRBAAEhgKFExJTUlUX0tFWV9TVEFURV9PUEVOEAESGAoUTElNSVRfS0VZX1NUQVRFX0ZVTEwQAhIgChxMSU1JVF9LRVlfU1RBVEVfUkFURV9MSU1JVEVEEAMSGgoWTElNSVRfS0VZX1NUQVRFX1BBVVNFRBAEMqcKCgxMaW1pdFNlcnZpY2USngEKCFB1dExpbWl0EhkuY29ydm8udjEuUHV0TGltaXRSZXF1ZXN0GhouY29ydm8udjEuUHV0TGltaXRSZXNwb25zZSJbkrUYDTILTElNSVRfRVJST1KitRgZCgZsaW1pdHMSCWNvbmZpZ3VyZRgGIAJAAaq1GAIIZILT5JMCIToBKmIFbGltaXQaFS9hcGkvdjEvbGltaXRzL3tuYW1lfRKTAQoIR2V0TGltaXQSGS5jb3J2by52MS5HZXRMaW1pdFJlcXVlc3QaGi5jb3J2by52MS5HZXRMaW1pdFJlc3BvbnNlIlCQAgGStRgNMgtMSU1JVF9FUlJPUqK1GBQKBmxpbWl0cxIEcmVhZBgDIARAAYLT5JMCHmIFbGltaXQSFS9hcGkvdjEvbGltaXRzL3tuYW1lfRKLAQoKTGlzdExpbWl0cxIbLmNvcnZvLnYxLkxpc3RMaW1pdHNSZXF1ZXN0GhwuY29ydm8udjEuTGlzdExpbWl0c1Jlc3BvbnNlIkKQAgGStRgNMgtMSU1JVF9FUlJPUqK1GBQKBmxpbWl0cxIEcmVhZBgDIARAAYLT5JMCEBIOL2FwaS92MS9saW1pdHMSnAEKC0RlbGV0ZUxpbWl0EhwuY29ydm8udjEuRGVsZXRlTGltaXRSZXF1ZXN0Gh0uY29ydm8udjEuRGVsZXRlTGltaXRSZXNwb25zZSJQkrUYESoCb2syC0xJTUlUX0VSUk9SorUYFAoGbGltaXRzEgZkZWxldGUYBiACqrUYAghlgtPkkwIXKhUvYXBpL3YxL2xpbWl0cy97bmFtZX0SqgEKC1NldExpbWl0S2V5EhwuY29ydm8udjEuU2V0TGltaXRLZXlSZXF1ZXN0Gh0uY29ydm8udjEuU2V0TGltaXRLZXlSZXNwb25zZSJekrUYDTILTElNSVRfRVJST1KitRgZCgZsaW1pdHMSCWNvbmZpZ3VyZRgGIAJAAaq1GAIIZoLT5JMCJDoBKmIDa2V5IhovYXBpL3YxL2xpbWl0cy97bmFtZX0va2V5cxKtAQoNUGF1c2VMaW1pdEtleRIeLmNvcnZvLnYxLlBhdXNlTGltaXRLZXlSZXF1ZXN0Gh8uY29ydm8udjEuUGF1c2VMaW1pdEtleVJlc3BvbnNlIluStRgPMgtMSU1JVF9FUlJPUkABorUYEwoGbGltaXRzEgVwYXVzZRgGIAKqtRgCCGeC0+STAiU6ASpiA2tleSIbL2FwaS92MS9saW1pdHMve25hbWV9L3BhdXNlErIBCg5SZXN1bWVMaW1pdEtleRIfLmNvcnZvLnYxLlJlc3VtZUxpbWl0S2V5UmVxdWVzdBogLmNvcnZvLnYxLlJlc3VtZUxpbWl0S2V5UmVzcG9uc2UiXZK1GA8yC0xJTUlUX0VSUk9SQAGitRgUCgZsaW1pdHMSBnJlc3VtZRgGIAKqtRgCCGiC0+STAiY6ASpiA2tleSIcL2FwaS92MS9saW1pdHMve25hbWV9L3Jlc3VtZRKgAQoNTGlzdExpbWl0S2V5cxIeLmNvcnZvLnYxLkxpc3RMaW1pdEtleXNSZXF1ZXN0Gh8uY29ydm8udjEuTGlzdExpbWl0S2V5c1Jlc3BvbnNlIk6QAgGStRgNMgtMSU1JVF9FUlJPUqK1GBQKBmxpbWl0cxIEcmVhZBgDIARAAYLT5JMCHBIaL2FwaS92MS9saW1pdHMve25hbWV9L2tleXNCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
- * A limit with its current usage. Each key has the whole capacity.
+ * A limit with its current usage. The limit applies to each key separately.
  *
  * @generated from message corvo.v1.Limit
  */
@@ -117,7 +117,7 @@ export type Limit = Message<"corvo.v1.Limit"> & {
   burstIsSet: boolean;
 
   /**
-   * The patterns of the queues in which the limit applies to every job.
+   * Queue name patterns. The limit applies to every job in a matching queue.
    *
    * @generated from field: repeated string patterns = 14;
    */
@@ -231,7 +231,7 @@ export const LimitKeySchema: GenMessage<LimitKey> = /*@__PURE__*/
   messageDesc(file_corvo_v1_limit, 1);
 
 /**
- * The values in which a key differs from its limit. The key takes all other values from the limit.
+ * The values that one key overrides. The key takes all other values from the limit.
  *
  * @generated from message corvo.v1.LimitOverride
  */
@@ -381,9 +381,9 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   validateOnly: boolean;
 
   /**
-   * The patterns, such as `thumbnails.*`, of the queues in which the limit applies to every job. This includes jobs that
-   * are already waiting or running, and queues that are created later. A job that does not name the limit uses one unit
-   * of the empty key. To create or change a limit with patterns, you also need the permission `queues:configure`.
+   * Applies the limit to every job in the queues that match these patterns, such as `thumbnails.*`. This includes jobs
+   * that are already waiting or running, and queues that are created later. A job that does not name the limit uses one
+   * unit of the empty key. To create or change a limit with patterns, you also need the permission `queues:configure`.
    *
    * @generated from field: repeated string patterns = 7;
    */
@@ -908,7 +908,7 @@ export enum LimitKeyState {
   OPEN = 1,
 
   /**
-   * The key has reached its concurrency limit, or is saving room for a job with a high cost.
+   * The key has reached its concurrency limit, or is reserving capacity for a job with a high cost.
    *
    * @generated from enum value: LIMIT_KEY_STATE_FULL = 2;
    */
@@ -944,9 +944,9 @@ export const LimitKeyStateSchema: GenEnum<LimitKeyState> = /*@__PURE__*/
  */
 export const LimitService: GenService<{
   /**
-   * Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because an
-   * unchanged limit has no effect and the settings of single keys are kept. A lower capacity applies from the next
-   * start, and does not stop running jobs.
+   * Creates a limit, or changes the limit that has the same name. You can call this method at every startup, because
+   * resending an unchanged limit has no effect and per-key settings are kept. A lower capacity applies to jobs that
+   * start afterwards, and does not stop running jobs.
    *
    * @generated from rpc corvo.v1.LimitService.PutLimit
    */
@@ -1008,8 +1008,8 @@ export const LimitService: GenService<{
     output: typeof PauseLimitKeyResponseSchema;
   },
   /**
-   * Resumes a key that was paused by an operator or by a worker's report. It also clears the key's debt, so its rate
-   * limit lets the next job start immediately.
+   * Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
+   * rate limit, so the next job can start immediately.
    *
    * @generated from rpc corvo.v1.LimitService.ResumeLimitKey
    */

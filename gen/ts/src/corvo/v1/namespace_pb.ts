@@ -184,8 +184,8 @@ export type CreateNamespaceRequest = Message<"corvo.v1.CreateNamespaceRequest"> 
 
   /**
    * The number of the shard that will store the namespace, starting at 0. The default is the shard with the fewest
-   * namespaces. A namespace can never change shards, so the request fails if the name was already placed in a different
-   * shard, for example by an earlier API key or job.
+   * namespaces. A namespace can never change shards, so the request fails if the name is already assigned to a
+   * different shard, for example by an earlier API key or job.
    *
    * @generated from field: optional int32 shard = 2;
    */
@@ -525,9 +525,9 @@ export const NamespaceService: GenService<{
     output: typeof CreateNamespaceResponseSchema;
   },
   /**
-   * Deletes a namespace and ends its access. Its API keys, sessions and tokens stop working until you restore it. Its
-   * rate limits are deleted, but its queues, jobs, schedules and webhooks stay, so Corvo does not give its name to a
-   * new namespace. You cannot delete the `default` namespace.
+   * Deletes a namespace and revokes access to it. Its API keys, sessions and tokens stop working until you restore it.
+   * Its rate limits are deleted, but its queues, jobs, schedules and webhooks remain, so you cannot reuse its name for
+   * a new namespace. You cannot delete the `default` namespace.
    *
    * @generated from rpc corvo.v1.NamespaceService.DeleteNamespace
    */

@@ -21,7 +21,7 @@ export const file_corvo_v1_output: GenFile = /*@__PURE__*/
   fileDesc("ChVjb3J2by92MS9vdXRwdXQucHJvdG8SCGNvcnZvLnYxIsECCgtPdXRwdXRFbnRyeRILCgNzZXEYASABKAQSKgoEa2luZBgCIAEoDjIULmNvcnZvLnYxLk91dHB1dEtpbmRCBoq1GAIYARImCgJhdBgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDwoHYXR0ZW1wdBgEIAEoBRIVCgRzdGVwGAUgASgJQgeKtRgDYP8BEhUKBHRleHQYBiABKAlCB4q1GAO4AQESIAoJZGF0YV9qc29uGAcgASgJQg2KtRgJCAE4AcABgIAEEjEKBWxldmVsGAggASgJQiKKtRgeigEFZGVidWeKAQRpbmZvigEEd2FybooBBWVycm9yEg0KBXJlc2V0GAkgASgIEg0KBXN0YXRlGAogASgJEhcKB2hvbGRfaWQYCyABKAlCBoq1GAJAAToGmrUYAggBIpEBCgtPdXRwdXRDaHVuaxIWCgZqb2JfaWQYASABKAlCBoq1GAJYARINCgVmZW5jZRgCIAEoBBIOCgZvZmZzZXQYAyABKA0SMQoHZW50cmllcxgEIAMoCzIVLmNvcnZvLnYxLk91dHB1dEVudHJ5QgmKtRgFWAFokE4SGAoIcG9zaXRpb24YBSABKAlCBoq1GAJgQCJhChNBcHBlbmRPdXRwdXRSZXF1ZXN0EjIKBmNodW5rcxgBIAMoCzIVLmNvcnZvLnYxLk91dHB1dENodW5rQguKtRgHUAFYAWjoBxIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCI4ChFPdXRwdXRDaHVua1Jlc3VsdBIjCgVlcnJvchgBIAEoCzIULmNvcnZvLnYxLkZyYW1lRXJyb3IiTAoUQXBwZW5kT3V0cHV0UmVzcG9uc2USNAoHcmVzdWx0cxgBIAMoCzIbLmNvcnZvLnYxLk91dHB1dENodW5rUmVzdWx0QgaKtRgCGAEiSgoRUmVhZE91dHB1dFJlcXVlc3QSFgoGam9iX2lkGAEgASgJQgaKtRgCWAESDQoFYWZ0ZXIYAiABKAQSDgoGZm9sbG93GAMgASgIIjwKElJlYWRPdXRwdXRSZXNwb25zZRImCgdlbnRyaWVzGAEgAygLMhUuY29ydm8udjEuT3V0cHV0RW50cnkiugEKFUNyZWF0ZUpvYlRva2VuUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIwCgZ0dGxfbXMYAiABKANCIIq1GBwyAm1zcQAAAAAAAAAAeQAAAABwmZRBqgIDdHRsEgwKBGxvZ3MYAyABKAgSEQoJcXVlc3Rpb25zGAUgASgIEh8KB3NpZ25hbHMYBCADKAlCDoq1GApoEKIBBVgBYP8BEhIKCW1pbl9pbmRleBi/ASABKAQigwEKFkNyZWF0ZUpvYlRva2VuUmVzcG9uc2USFQoFdG9rZW4YASABKAlCBoq1GAIYARI2CgpleHBpcmVzX2F0GAIgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcEIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASrIAQoKT3V0cHV0S2luZBIbChdPVVRQVVRfS0lORF9VTlNQRUNJRklFRBAAEhMKD09VVFBVVF9LSU5EX0xPRxABEhQKEE9VVFBVVF9LSU5EX1RFWFQQAhIUChBPVVRQVVRfS0lORF9EQVRBEAMSGAoUT1VUUFVUX0tJTkRfUFJPR1JFU1MQBBIYChRPVVRQVVRfS0lORF9RVUVTVElPThAFEhMKD09VVFBVVF9LSU5EX0VORBAGEhMKD09VVFBVVF9LSU5EX0dBUBAHMrUDCg1PdXRwdXRTZXJ2aWNlEpcBCgxBcHBlbmRPdXRwdXQSHS5jb3J2by52MS5BcHBlbmRPdXRwdXRSZXF1ZXN0Gh4uY29ydm8udjEuQXBwZW5kT3V0cHV0UmVzcG9uc2UiSJK1GA4yDE9VVFBVVF9FUlJPUqK1GBMKBm91dHB1dBIFd3JpdGUYBSADqrUYAghxgtPkkwITOgEqIg4vYXBpL3YxL291dHB1dBJfCgpSZWFkT3V0cHV0EhsuY29ydm8udjEuUmVhZE91dHB1dFJlcXVlc3QaHC5jb3J2by52MS5SZWFkT3V0cHV0UmVzcG9uc2UiFKK1GBAKBGpvYnMSBHJlYWQYBCADMAESqAEKDkNyZWF0ZUpvYlRva2VuEh8uY29ydm8udjEuQ3JlYXRlSm9iVG9rZW5SZXF1ZXN0GiAuY29ydm8udjEuQ3JlYXRlSm9iVG9rZW5SZXNwb25zZSJTkAIBkrUYETILVE9LRU5fRVJST1JAAWABorUYEAoEam9icxIEcmVhZBgEIAOC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS90b2tlbnNCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
- * One entry of a job's output. Its text and data can have 64 KiB together.
+ * One entry of a job's output. Its text and data may total 64 KiB.
  *
  * @generated from message corvo.v1.OutputEntry
  */
@@ -83,8 +83,8 @@ export type OutputEntry = Message<"corvo.v1.OutputEntry"> & {
   level: string;
 
   /**
-   * True for the first text or data of each execution of a step. Discard the text and data that the same `step` wrote
-   * before, because they came from an execution that did not finish.
+   * True for the first `text` or `data` entry of each execution of a step. Discard the text and data that the same
+   * `step` wrote before, because they came from an execution that did not finish.
    *
    * @generated from field: bool reset = 9;
    */
@@ -149,8 +149,9 @@ export type OutputChunk = Message<"corvo.v1.OutputChunk"> & {
   entries: OutputEntry[];
 
   /**
-   * Describes all text and data that the handler has written outside of steps, up to the end of this chunk. Corvo stores it
-   * without reading it, and returns it as `output_position` when the job is fetched, so that a replay can skip that output.
+   * A marker for all text and data that the handler has written outside of steps, up to the end of this chunk. Corvo
+   * stores the marker without reading it, and returns it as `output_position` when the job is fetched, so that a replay
+   * can skip that output.
    *
    * @generated from field: string position = 5;
    */
@@ -461,8 +462,8 @@ export const OutputKindSchema: GenEnum<OutputKind> = /*@__PURE__*/
  */
 export const OutputService: GenService<{
   /**
-   * Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds or
-   * fails independently of the others, and the request is safe to retry.
+   * Appends entries to the output of one or more running jobs. The SDKs call this method for you. Each chunk succeeds
+   * or fails independently of the others, and the request is safe to retry.
    *
    * @generated from rpc corvo.v1.OutputService.AppendOutput
    */

@@ -199,7 +199,7 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   maxGroupDepth: number;
 
   /**
-   * The waiting time in milliseconds that makes up for one level of priority. It is 0, or omitted in REST, if ageing is
+   * How long a job must wait to gain one priority level, in milliseconds. It is 0, or omitted in REST, if ageing is
    * off.
    *
    * @generated from field: int64 ageing_ms = 157;
@@ -221,7 +221,7 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   textIndex: boolean;
 
   /**
-   * The disk space that the large values of unfinished jobs use on each node, in bytes.
+   * The disk space that unfinished jobs' large payloads, checkpoints and results use on each node, in bytes.
    *
    * @generated from field: int64 unfinished_bytes = 160;
    */
@@ -328,7 +328,7 @@ export const WaitingStepSchema: GenMessage<WaitingStep> = /*@__PURE__*/
  */
 export type ListWaitingStepsRequest = Message<"corvo.v1.ListWaitingStepsRequest"> & {
   /**
-   * Lists only the steps of this queue. By default, you get those of all queues.
+   * Lists only the steps of this queue. By default, you get the steps of all queues.
    *
    * @generated from field: string queue = 1;
    */
@@ -1320,7 +1320,8 @@ export type PauseQueuesRequest = Message<"corvo.v1.PauseQueuesRequest"> & {
   validateOnly: boolean;
 
   /**
-   * An explanation of why you are pausing the queues. It appears in the audit log and in the explanations of their jobs.
+   * An explanation of why you are pausing the queues. It appears in the audit log and in the explanation of why a job
+   * is not running.
    *
    * @generated from field: string note = 123;
    */
@@ -1492,7 +1493,8 @@ export type ClearQueuesResponse = Message<"corvo.v1.ClearQueuesResponse"> & {
   matched: number;
 
   /**
-   * The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their workflows have started.
+   * The number of pending and scheduled jobs that were kept because of `keep_delayed`, or because their workflows have
+   * started.
    *
    * @generated from field: int32 kept = 2;
    */
@@ -1662,9 +1664,9 @@ export const QueueService: GenService<{
     output: typeof GetQueueResponseSchema;
   },
   /**
-   * Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The steps
-   * with the most jobs come first. A job that is waiting at several steps counts once for each of them. This method
-   * does not need the search index.
+   * Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+   * steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
+   * method does not need the search index.
    *
    * @generated from rpc corvo.v1.QueueService.ListWaitingSteps
    */
@@ -1707,8 +1709,8 @@ export const QueueService: GenService<{
     output: typeof DrainQueueResponseSchema;
   },
   /**
-   * Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started:
-   * those that have recorded a step, and the child jobs that a step has enqueued.
+   * Deletes the pending and scheduled jobs in a queue. By default, it keeps the jobs of workflows that have started.
+   * These are the jobs that have recorded a step, and the child jobs that a step has enqueued.
    *
    * @generated from rpc corvo.v1.QueueService.ClearQueue
    */
@@ -1792,8 +1794,8 @@ export const QueueService: GenService<{
     output: typeof PauseQueuesResponseSchema;
   },
   /**
-   * Ends the pause of a pattern. A queue stays paused if it was also paused by its name or by another pattern. If this
-   * pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
+   * Resumes the queues that were paused with this pattern. A queue stays paused if it was also paused by its name or by
+   * another pattern. If this pattern is not paused, but some of its queues are, the request fails with `WRONG_STATE`.
    *
    * @generated from rpc corvo.v1.QueueService.ResumeQueues
    */

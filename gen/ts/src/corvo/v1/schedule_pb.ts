@@ -197,8 +197,8 @@ export type DeclareSchedulesRequest = Message<"corvo.v1.DeclareSchedulesRequest"
 
   /**
    * All schedules in the set, each with a different name. The list can be empty only with `allow_empty`. The request
-   * fails if a schedule with one of these names exists outside the set, but see `take_over`. The individual schedules
-   * cannot have `request_id` or `validate_only`.
+   * fails if a schedule with one of these names exists outside the set, unless `take_over` can move it into the set.
+   * The individual schedules cannot have `request_id` or `validate_only`.
    *
    * @generated from field: repeated corvo.v1.PutScheduleRequest schedules = 2;
    */
@@ -499,7 +499,8 @@ export type Schedule = Message<"corvo.v1.Schedule"> & {
 
   /**
    * The number of runs that were skipped. A run is skipped if the previous job is unfinished, another job holds the
-   * unique key, the job cannot join its batch, or the schedule is paused or retimed while the run is waiting.
+   * unique key, the job cannot join its batch, or the schedule is paused or its timing changes while the run is
+   * waiting.
    *
    * @generated from field: int32 skipped = 17;
    */
@@ -1104,7 +1105,7 @@ export const ScheduleService: GenService<{
   /**
    * Creates a schedule, or replaces the schedule that has the same name. Sending an unchanged schedule has no effect,
    * and changing only its job or policies keeps its timing. If you change `cron` or `timezone`, or pause or resume the
-   * schedule, its timing restarts from now, and any run that was waiting for its jitter or for the previous job is
+   * schedule, its timing restarts from now. Any run that was waiting for its jitter or for the previous job is then
    * skipped.
    *
    * @generated from rpc corvo.v1.ScheduleService.PutSchedule
@@ -1120,8 +1121,8 @@ export const ScheduleService: GenService<{
    * `repeat_after_ms`. The schedules keep running if no worker declares them.
    *
    * During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-   * most recently wins. After a rollback, an older version takes over again once it has been declared for a minute
-   * without the newer version being declared.
+   * most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
+   * and no worker has declared the newer version.
    *
    * @generated from rpc corvo.v1.ScheduleService.DeclareSchedules
    */
@@ -1183,7 +1184,7 @@ export const ScheduleService: GenService<{
     output: typeof PauseScheduleResponseSchema;
   },
   /**
-   * Resumes a paused schedule from its next run. Runs that were due during the pause are not made up.
+   * Resumes a paused schedule from its next run. The schedule does not catch up on runs that were due during the pause.
    *
    * @generated from rpc corvo.v1.ScheduleService.ResumeSchedule
    */

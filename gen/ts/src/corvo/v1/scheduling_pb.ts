@@ -204,7 +204,7 @@ export type SetAgeingRequest = Message<"corvo.v1.SetAgeingRequest"> & {
   name: string;
 
   /**
-   * The waiting time in milliseconds that makes up for one level of priority. Send 0 to turn ageing off.
+   * How long a job must wait to gain one priority level, in milliseconds. Send 0 to turn ageing off.
    *
    * @generated from field: int64 ageing_ms = 2;
    */
@@ -342,7 +342,7 @@ export type GetDemandRequest = Message<"corvo.v1.GetDemandRequest"> & {
   queues: string[];
 
   /**
-   * The most jobs with limits or a group that `runnable` counts, up to 10,000. The default is 1,000.
+   * Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The default is 1,000.
    *
    * @generated from field: int32 max = 2;
    */
@@ -365,7 +365,7 @@ export const GetDemandRequestSchema: GenMessage<GetDemandRequest> = /*@__PURE__*
   messageDesc(file_corvo_v1_scheduling, 9);
 
 /**
- * How many jobs the workers of some queues could be running now.
+ * How many jobs from the requested queues could be running now.
  *
  * @generated from message corvo.v1.GetDemandResponse
  */
@@ -414,8 +414,8 @@ export const GetDemandResponseSchema: GenMessage<GetDemandResponse> = /*@__PURE_
  */
 export const SchedulingService: GenService<{
   /**
-   * Sets a group's share of a queue's workers. While both have jobs waiting, a group with weight 3 gets three times the
-   * share of a group with the default weight of 1. The change also applies to jobs that are already waiting.
+   * Sets a group's share of a queue's workers. A group with weight 3 gets three times the share of a group with the
+   * default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
    *
    * @generated from rpc corvo.v1.SchedulingService.SetGroupWeight
    */
@@ -459,9 +459,8 @@ export const SchedulingService: GenService<{
     output: typeof ListGroupsResponseSchema;
   },
   /**
-   * Returns how many jobs are running or could start right now. Scale your workers on this figure and not on the
-   * queue's length, because it leaves out the jobs that more workers would not help, such as jobs that are waiting for
-   * a limit.
+   * Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
+   * queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
    *
    * @generated from rpc corvo.v1.SchedulingService.GetDemand
    */

@@ -273,7 +273,7 @@ export type SearchFilter = Message<"corvo.v1.SearchFilter"> & {
   limitName: string;
 
   /**
-   * Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not name one. An empty key
+   * Matches jobs that use this key of the limit `limit_name`, or of any limit if you omit `limit_name`. An empty key
    * matches jobs that use the limit without a key.
    *
    * @generated from field: optional string limit_key = 106;
@@ -281,8 +281,8 @@ export type SearchFilter = Message<"corvo.v1.SearchFilter"> & {
   limitKey?: string | undefined;
 
   /**
-   * Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`. That is the
-   * hold to which an approval or rejection applies by default.
+   * Matches held jobs whose first listed hold has one of these kinds, such as `question`, `policy` or `budget`. That is
+   * the hold to which an approval or rejection applies by default.
    *
    * @generated from field: repeated string hold_kind = 107;
    */
@@ -577,7 +577,7 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
   limitName: string;
 
   /**
-   * Matches jobs that use this key of the limit `limit_name`, or of any limit if you do not name one. An empty key
+   * Matches jobs that use this key of the limit `limit_name`, or of any limit if you omit `limit_name`. An empty key
    * matches jobs that use the limit without a key.
    *
    * @generated from field: optional string limit_key = 106;
@@ -585,7 +585,7 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
   limitKey?: string | undefined;
 
   /**
-   * Matches held jobs whose first hold has one of these kinds, such as `question`, `policy` or `budget`.
+   * Matches held jobs whose first listed hold has one of these kinds, such as `question`, `policy` or `budget`.
    *
    * @generated from field: repeated string hold_kind = 107;
    */
@@ -677,8 +677,8 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
 
   /**
    * Lets a search that must read many jobs stop early, instead of failing with `DEADLINE`. The response then has
-   * `partial` set and a cursor that continues the search. Do not set it if you act on all matching jobs, unless you
-   * follow the cursors to the end.
+   * `partial` set and a cursor that continues the search. Do not set this field if you act on all matching jobs, unless
+   * you follow the cursors to the end.
    *
    * @generated from field: bool allow_partial = 151;
    */
@@ -977,7 +977,7 @@ export type JobSummary = Message<"corvo.v1.JobSummary"> & {
   flow?: Flow | undefined;
 
   /**
-   * Why the job is held, newest first, except that a question comes last. It is empty unless the job is held.
+   * The job's holds, newest first, except that a question comes last. It is empty unless the job is held.
    *
    * @generated from field: repeated corvo.v1.Hold holds = 109;
    */
@@ -1272,7 +1272,8 @@ export type CountJobsResponse = Message<"corvo.v1.CountJobsResponse"> & {
   counts: JobCount[];
 
   /**
-   * True if the server stopped counting early or could not read a damaged payload, so that the real counts may be higher.
+   * True if the server stopped counting early or could not read a damaged payload, so that the real counts may be
+   * higher.
    *
    * @generated from field: bool at_least = 3;
    */
@@ -1361,8 +1362,8 @@ export const SearchService: GenService<{
    * Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
    * such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
    * such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-   * reached. Words match in either case and without accents. The search reads the payloads of queues that have no text
-   * index (see `SetTextIndex`).
+   * reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
+   * (see `SetTextIndex`).
    *
    * @generated from rpc corvo.v1.SearchService.SearchFulltext
    */

@@ -57,8 +57,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   resultJson: string;
 
   /**
-   * The error message of a failed step. An open function has the error of its latest attempt here, and a wait has the
-   * reason why it skipped a signal.
+   * The error message of a failed step. For an open `run` step, this is the error of its latest attempt. For a `wait`
+   * step, it is the reason why the step skipped a signal.
    *
    * @generated from field: string error = 5;
    */
@@ -66,10 +66,9 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
 
   /**
    * Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child ended before it had undone its steps),
-   * `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`,
-   * `TIMED_OUT`, `INTERRUPTED`, `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error.
-   * A cancelled step has `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler no longer
-   * wanted it.
+   * `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED`,
+   * `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error. A cancelled step has
+   * `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler cancelled the step.
    *
    * @generated from field: string error_reason = 6;
    */
@@ -77,15 +76,16 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
 
   /**
    * The highest version among the results that the handler had received when it started this step. This step
-   * follows every completed step whose `finished_version`, and every failed step whose `handled_version`, is between 1
-   * and this value.
+   * follows every completed step whose `finished_version` is between 1 and this value. It also follows every failed
+   * step whose `handled_version` is in that range.
    *
    * @generated from field: uint32 after_version = 7;
    */
   afterVersion: number;
 
   /**
-   * The version at which the record was created. Sort by this field to list steps in the order of their creation.
+   * The version at which the record was created. The version of a job's steps increases with every change to a record.
+   * Sort by this field to list steps in the order of their creation.
    *
    * @generated from field: uint32 created_version = 8;
    */
@@ -155,7 +155,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   trigger: WaitTrigger;
 
   /**
-   * The name of the signal or step that completed the wait. A step's result stays in that step's own record.
+   * The name of the signal or step that completed the wait. If a step completed the wait, its result is in its own
+   * record.
    *
    * @generated from field: string trigger_name = 18;
    */
@@ -183,8 +184,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   note: string;
 
   /**
-   * The ID of the child job that the step enqueued. A retry of the job reopens a failed or cancelled call, which continues
-   * this child with its own steps and holds. Only `from_step` and `from_start` start a new child.
+   * The ID of the child job that the step enqueued. If the step failed or was cancelled, retrying the job reopens the
+   * step and resumes this child, which keeps its steps and holds. Only `from_step` and `from_start` start a new child.
    *
    * @generated from field: string child_job_id = 22;
    */
@@ -242,7 +243,7 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   receivedVersion: number;
 
   /**
-   * Identifies the queue and payload of a call, so that a replay notices if they have changed.
+   * Identifies the child job's queue and payload, so that a replay can detect a change to either.
    *
    * @generated from field: string fingerprint = 32;
    */
@@ -256,7 +257,7 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   failures: number;
 
   /**
-   * The number of attempts that the step's function has, or 0 if it has as many as its job.
+   * The maximum number of attempts for the step's function, or 0 if the job's maximum applies.
    *
    * @generated from field: uint32 max_attempts = 34;
    */
@@ -284,14 +285,14 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   uncancellable: boolean;
 
   /**
-   * True if the call's child has finished without completing a step that may have been meant to undo earlier work.
+   * True if the step's child job has finished without completing a step that may have been meant to undo earlier work.
    *
    * @generated from field: bool child_undo_unfinished = 38;
    */
   childUndoUnfinished: boolean;
 
   /**
-   * The step's idempotency key if the step has an undo, which runs if the job fails for good or is cancelled.
+   * The step's idempotency key if the step has an undo, which runs if the job fails permanently or is cancelled.
    *
    * @generated from field: string undo_key = 39;
    */
@@ -305,39 +306,41 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   undoVersion: number;
 
   /**
-   * True if the call's child has ended without undoing its steps. The job's own undos do not run until it has.
+   * True if the step's child job has ended without undoing its steps. This job's undos do not run until the child has
+   * undone them.
    *
    * @generated from field: bool blocks_rollback = 41;
    */
   blocksRollback: boolean;
 
   /**
-   * The version at which `blocks_rollback`, `child_has_undos` or `child_undone` last changed after the call had got its outcome.
+   * The version at which `blocks_rollback`, `child_has_undos` or `child_undone` last changed after the step had
+   * finished.
    *
    * @generated from field: uint32 child_checked_version = 42;
    */
   childCheckedVersion: number;
 
   /**
-   * True if the call's child, or one of its descendants, has completed steps that have undos. A completed job does not
-   * run those, so a rollback stops at this call unless the call has an undo of its own.
+   * True if the step's child job, or one of its descendants, has completed steps that have undos. A completed job does
+   * not run its undos, so a rollback stops at this step unless the step has its own undo.
    *
    * @generated from field: bool child_has_undos = 43;
    */
   childHasUndos: boolean;
 
   /**
-   * True if the job was imported without the child of this call, which had not completed. `child_job_id` is then the ID
-   * that the child had before the export, and a retry cannot continue that child.
+   * True if this step had not completed, and the job was imported without the step's child job. `child_job_id` is then
+   * the ID that the child had before the export, and a retry cannot continue that child.
    *
    * @generated from field: bool child_not_imported = 44;
    */
   childNotImported: boolean;
 
   /**
-   * True if the work of the call's child has already been undone, so that the call's own undo does not run. Either the child
-   * has rolled back, or a retry with `force` has confirmed that its work was undone in another way. In a rollback, the
-   * server records the skipped undo as a completed step `NAME~undo`, which has this field too.
+   * True if the work of the step's child job has already been undone, so the step's own undo does not run. Either the
+   * child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. In a
+   * rollback, the server records the skipped undo as a completed step `NAME~undo`, which has this field too.
    *
    * @generated from field: bool child_undone = 45;
    */
@@ -366,8 +369,9 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
   name: string;
 
   /**
-   * The highest version among the results that the handler had received when it started the step. With `handled`, it is
-   * that version when the handler got the failure. With `skip_signal`, it is the wait's `finished_version`.
+   * The highest version among the results that the handler had received when it started the step. With `handled`, send
+   * the highest version at the time when the handler received the failure. With `skip_signal`, it is the wait's
+   * `finished_version`.
    *
    * @generated from field: uint32 after_version = 2;
    */
@@ -414,47 +418,49 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
   /**
    * Reports that the handler has received this step's failure, and is about to start another step. Wait for the
    * response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
-   * If children are still being cancelled with the job, nothing is marked, and the action is `suspended`.
+   * If the job's children are still being cancelled with it, the failure is not marked as handled, and the result's
+   * `action` is `suspended`.
    *
    * @generated from field: bool handled = 10;
    */
   handled: boolean;
 
   /**
-   * Reports that the step's function is about to run. Run it only if the step's record is then open. If the attempt fails
-   * or its lease expires before the function's outcome is recorded, that counts as a failed attempt of the step.
+   * Reports that the step's function is about to run. Run the function only if the step's record is open after this
+   * update. If the attempt fails or its lease expires before the function's outcome is recorded, that counts as a
+   * failed attempt of the step.
    *
    * @generated from field: bool begin = 11;
    */
   begin: boolean;
 
   /**
-   * Reports that the handler no longer wants the open step of this name, or a function that has no record yet. A cancelled
-   * wait takes no signal, and the child of a cancelled call is cancelled too unless it is detached. A failure that the
-   * handler has not received is cancelled as well, so that a retry does not run that step again.
+   * Cancels the open step with this name, or a function that has no record yet. A cancelled wait consumes no signal,
+   * and the child of a cancelled call is cancelled too unless it is detached. A failure that the handler has not
+   * received is cancelled as well, so that a retry does not run that step again.
    *
    * @generated from field: bool cancel = 12;
    */
   cancel: boolean;
 
   /**
-   * Sets aside the signal that has completed this wait, for the reason in this text. The wait then continues until its
-   * original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.
+   * Skips the signal that has completed this wait. The value is the reason for skipping it. The wait then continues
+   * until its original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.
    *
    * @generated from field: string skip_signal = 13;
    */
   skipSignal: string;
 
   /**
-   * How many attempts the step's function has in total. By default it has as many as the job.
+   * The maximum number of attempts for the step's function. By default the job's maximum applies.
    *
    * @generated from field: uint32 max_attempts = 14;
    */
   maxAttempts: number;
 
   /**
-   * True if the function started before the handler had reached the end of its replay. Such a step is not progress, so it
-   * does not give the job new attempts.
+   * True if the function started before the handler had reached the end of its replay. Such a step does not count as
+   * progress, so it does not give the job new attempts.
    *
    * @generated from field: bool inserted = 15;
    */
@@ -469,9 +475,10 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
   uncancellable: boolean;
 
   /**
-   * Declares that the step has an undo, which gets this idempotency key of the step. Send it with `begin`, `reserve_usd` or
-   * `call`, or by itself for a step that was recorded without it. A step that never starts has nothing to undo, so its
-   * record does not get the key. The step's name can have up to 250 bytes, and its child cannot be detached.
+   * Declares that the step has an undo. The value is the step's idempotency key, which the undo receives. Send it with
+   * `begin`, `reserve_usd` or `call`, or by itself for a step that was recorded without the key. A step that never
+   * starts has nothing to undo, so its record does not get the key. A step with an undo can have a name of up to 250
+   * bytes, and its child cannot be detached.
    *
    * @generated from field: string undo_key = 17;
    */
@@ -619,7 +626,7 @@ export type StepCall = Message<"corvo.v1.StepCall"> & {
 
   /**
    * Identifies the child's queue and payload. If the step was recorded with another fingerprint, the update fails with
-   * `STEP_CHANGED`. An empty fingerprint matches every other.
+   * `STEP_CHANGED`. An empty fingerprint matches any fingerprint.
    *
    * @generated from field: string fingerprint = 3;
    */
@@ -654,7 +661,7 @@ export type Suspension = Message<"corvo.v1.Suspension"> & {
   count: number;
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses their keys.
+   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -704,22 +711,24 @@ export type StepUpdate = Message<"corvo.v1.StepUpdate"> & {
 
   /**
    * Gives up the lease after recording the steps, without using up an attempt. The job is `scheduled` until the
-   * condition is met, or `held` while it waits for an answer. If the condition is already met, the job becomes `pending`.
+   * condition is met, or `held` while it waits for an answer. If the condition is already met, the job becomes
+   * `pending`.
    *
    * @generated from field: corvo.v1.Suspension suspend = 5;
    */
   suspend?: Suspension | undefined;
 
   /**
-   * True if the job has running functions whose outcomes are not in this update. A budget then does not hold the job yet.
+   * True if the job has running functions whose outcomes are not in this update. A budget then does not hold the job
+   * yet.
    *
    * @generated from field: bool has_running_steps = 6;
    */
   hasRunningSteps: boolean;
 
   /**
-   * How many more new steps will follow in later updates, if a long list of calls takes several. If the job has no room for
-   * them all, this update is rejected, so that no child starts in vain.
+   * How many more new steps will follow in later updates, if you split a long list of calls over several updates. If
+   * the job has no room for all the steps, this update is rejected, so that no child job starts needlessly.
    *
    * @generated from field: uint32 further_steps = 7;
    */
@@ -728,7 +737,7 @@ export type StepUpdate = Message<"corvo.v1.StepUpdate"> & {
   /**
    * Reports that a branch of the handler called a step this many milliseconds after the worker had begun to suspend the
    * job. Send it with `suspend`, or by itself afterwards with the same `fence`. Unless `linger_ms` already allows for
-   * such a delay, the server raises it and wakes the job.
+   * such a delay, the server raises `linger_ms` and wakes the job.
    *
    * @generated from field: uint32 late_ms = 8;
    */
@@ -778,7 +787,8 @@ export const WriteStepsRequestSchema: GenMessage<WriteStepsRequest> = /*@__PURE_
  */
 export type StepUpdateResult = Message<"corvo.v1.StepUpdateResult"> & {
   /**
-   * Why the update was rejected, in which case it changed nothing. Only `action` and `retry_after_ms` are then set too.
+   * Why the update was rejected, in which case it changed nothing. The only other fields that are then set are `action`
+   * and `retry_after_ms`.
    *
    * @generated from field: corvo.v1.FrameError error = 1;
    */
@@ -821,7 +831,7 @@ export type StepUpdateResult = Message<"corvo.v1.StepUpdateResult"> & {
   hasMore: boolean;
 
   /**
-   * How many more attempts the job has if this attempt fails. Attempts are counted since the last step finished.
+   * How many more attempts the job has if this attempt fails. The count restarts when a step finishes.
    *
    * @generated from field: int32 attempts_left = 7;
    */
@@ -908,7 +918,8 @@ export type ListStepsRequest = Message<"corvo.v1.ListStepsRequest"> & {
   jobId: string;
 
   /**
-   * Returns only the records that have changed since the response that had this `cursor`. By default you get all records.
+   * Returns only the records that have changed since the response that had this `cursor`. By default you get all
+   * records.
    *
    * @generated from field: string cursor = 2;
    */
@@ -1015,16 +1026,16 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
   unreadSignals: UnreadSignal[];
 
   /**
-   * How often a retry or a revision has made each completed step run again, by the step's name. Steps that are not listed
-   * have the generation 0. The generation is part of the step's idempotency key. Only a response that starts from the
-   * beginning has this field.
+   * How many times a retry or a revision has made each completed step run again, keyed by step name. This number is the
+   * step's generation. Steps that are not listed have the generation 0. The generation is part of the step's
+   * idempotency key. Only a response that starts from the beginning has this field.
    *
    * @generated from field: map<string, uint32> generations = 7;
    */
   generations: { [key: string]: number };
 
   /**
-   * For an imported job, what the idempotency keys of its steps start with, in place of `JOB_ID/ITERATION`. The keys are
+   * For an imported job, the prefix of its steps' idempotency keys, which replaces `JOB_ID/ITERATION`. The keys are
    * therefore the same as before the export. Only a response that starts from the beginning has this field.
    *
    * @generated from field: string key_prefix = 8;
@@ -1133,8 +1144,8 @@ export type PreviewedStep = Message<"corvo.v1.PreviewedStep"> & {
 
   /**
    * True if the step's function gets a new idempotency key, so that other services perform its action a second time.
-   * That is so if it has completed, or if the handler went on with further steps after its failure or cancellation.
-   * For a call, it is true if a new child starts, and false if the call continues its child.
+   * This happens if the function has completed, or if the handler ran further steps after the function failed or was
+   * cancelled. For a call, it is true if a new child starts, and false if the call continues its child.
    *
    * @generated from field: bool new_key = 4;
    */
@@ -1226,7 +1237,7 @@ export type SignalJobRequest = Message<"corvo.v1.SignalJobRequest"> & {
   valueJson: string;
 
   /**
-   * Applies the lower limits of job tokens. The server sets this field if the caller has a job token.
+   * Applies a job token's lower limits on unread signals. The server sets this field if the caller has a job token.
    *
    * @generated from field: bool from_token = 6;
    */
@@ -1399,8 +1410,9 @@ export enum StepKind {
   QUESTION = 4,
 
   /**
-   * The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's error, and
-   * is empty after a cancellation. From then on, the only steps that can start are the functions `NAME~undo`.
+   * The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's error,
+   * and is empty after a cancellation. From then on, the only steps that can start are undo functions, which are named
+   * `NAME~undo`.
    *
    * @generated from enum value: STEP_KIND_ROLLBACK = 5;
    */
@@ -1544,7 +1556,7 @@ export enum StepAction {
   FAIL = 3,
 
   /**
-   * Stop the handler, and fail the job for good, because another attempt would get the same error.
+   * Stop the handler, and fail the job permanently, because another attempt would get the same error.
    *
    * @generated from enum value: STEP_ACTION_DISCARD = 4;
    */
@@ -1558,15 +1570,16 @@ export enum StepAction {
   LEASE_LOST = 5,
 
   /**
-   * The function's result cannot be stored. Record the step as failed, with the error's message and the reason `TOO_LARGE`.
+   * The function's result cannot be stored. Record the step as failed, with the error's message and the reason
+   * `TOO_LARGE`.
    *
    * @generated from enum value: STEP_ACTION_FAIL_STEP = 6;
    */
   FAIL_STEP = 6,
 
   /**
-   * Stop the handler, and report nothing. This is not an error: the server has suspended the job, because its children must
-   * finish their cancellation before the handler undoes its own steps.
+   * Stop the handler, and report nothing. This is not an error: the server has suspended the job, because its children
+   * must finish their cancellation before the handler undoes its own steps.
    *
    * @generated from enum value: STEP_ACTION_SUSPENDED = 7;
    */
@@ -1609,9 +1622,9 @@ export const StepService: GenService<{
     output: typeof ListStepsResponseSchema;
   },
   /**
-   * Lists the steps that `RetryJob` would run again with the same options, and those that it would keep. It changes
-   * nothing. If the job's steps do not allow that retry, you get the retry's error. For a job that has not finished,
-   * the response is empty.
+   * Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
+   * nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
+   * has not finished, the response is empty.
    *
    * @generated from rpc corvo.v1.StepService.PreviewRetry
    */
@@ -1621,11 +1634,11 @@ export const StepService: GenService<{
     output: typeof PreviewRetryResponseSchema;
   },
   /**
-   * Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. Of several such
-   * steps, it goes to one that the handler has reached last, and among those to the oldest. If no step
+   * Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
+   * waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
    * is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-   * `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. One
-   * name has room for up to 1,000 signals and 4 MiB.
+   * `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
+   * job can keep up to 1,000 signals and 4 MiB under one name.
    *
    * @generated from rpc corvo.v1.StepService.SignalJob
    */
@@ -1635,8 +1648,8 @@ export const StepService: GenService<{
     output: typeof SignalJobResponseSchema;
   },
   /**
-   * Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record. The
-   * request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
+   * Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
+   * The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
    *
    * @generated from rpc corvo.v1.StepService.DeleteSignals
    */

@@ -51,8 +51,8 @@ export type SetRetentionRequest = Message<"corvo.v1.SetRetentionRequest"> & {
   cancelledMs?: bigint | undefined;
 
   /**
-   * The most disk space that the queue's finished jobs may use, in bytes. Above it, the oldest finished jobs are deleted
-   * early. Unfinished jobs are never deleted. Send 0 to remove the limit.
+   * The most disk space that the queue's finished jobs may use, in bytes. Above this limit, the oldest finished jobs
+   * are deleted early. Unfinished jobs are never deleted. Send 0 to remove the limit.
    *
    * @generated from field: optional int64 max_bytes = 5;
    */
@@ -209,8 +209,8 @@ export const SetTextIndexResponseSchema: GenMessage<SetTextIndexResponse> = /*@_
   messageDesc(file_corvo_v1_storage, 5);
 
 /**
- * Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue` returns
- * these settings and the disk space that the queue uses.
+ * Controls how long a queue keeps its finished jobs, and whether its payloads are indexed for search. `GetQueue`
+ * returns these settings and the disk space that the queue uses.
  *
  * @generated from service corvo.v1.StorageService
  */
@@ -238,8 +238,9 @@ export const StorageService: GenService<{
     output: typeof RemoveRetentionResponseSchema;
   },
   /**
-   * Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for text
-   * reads the payloads, which is slow for very large queues. With it, each job costs more CPU time and disk space.
+   * Turns a queue's text index on or off. Searches return the same jobs either way. Without the index, a search for
+   * text reads the payloads, which is slow for very large queues. With the index, each job costs more CPU time and disk
+   * space.
    *
    * @generated from rpc corvo.v1.StorageService.SetTextIndex
    */

@@ -19,7 +19,7 @@ export const file_corvo_v1_undelete: GenFile = /*@__PURE__*/
   fileDesc("Chdjb3J2by92MS91bmRlbGV0ZS5wcm90bxIIY29ydm8udjEi3QEKC0JhY2tlZFVwSm9iEm0KBmpvYl9pZBgBIAEoCUJdirUYWUADWAFgQJIBEGpvYl9bMC05YS1mXXsyNn2qAT1JbnZhbGlkIGpvYl9pZCAlOiB1c2Ugam9iXyBmb2xsb3dlZCBieSAyNiBoZXhhZGVjaW1hbCBkaWdpdHMuEhgKBXF1ZXVlGAIgASgJQgmKtRgFQAJgwAISKQoFc3RhdGUYAyABKA4yEi5jb3J2by52MS5Kb2JTdGF0ZUIGirUYAlgBEhoKCGVuZGVkX21zGAQgASgEQgiKtRgEMgJtcyJaChZGaW5kTWlzc2luZ0pvYnNSZXF1ZXN0EiwKBGpvYnMYASADKAsyFS5jb3J2by52MS5CYWNrZWRVcEpvYkIHirUYA2joBxISCgltaW5faW5kZXgYvwEgASgEIsIBChdGaW5kTWlzc2luZ0pvYnNSZXNwb25zZRIXCgdtaXNzaW5nGAEgAygNQgaKtRgCGAESFwoHZXhwaXJlZBgCIAMoDUIGirUYAhgBEhoKCmNsdXN0ZXJfaWQYAyABKAlCBoq1GAIYARIhChFzaGFyZF9sb2dfaW5kZXhlcxgEIAMoBEIGirUYAhgBEiIKEmZvcm1lcl9jbHVzdGVyX2lkcxgFIAMoCUIGirUYAhgBEhIKCWxvZ19pbmRleBjAASABKAQieAoTVW5kZWxldGVKb2JzUmVxdWVzdBIXCgZjb3BpZXMYASADKAxCB4q1GANo6AcSEwoLa25vd25faW5kZXgYAiABKAQSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJWCgxVbmRlbGV0ZWRKb2ISGAoGam9iX2lkGAEgASgJQgiKtRgEGAFAAxIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhUKBW5vdGVzGAMgAygJQgaKtRgCGAEiegoUVW5kZWxldGVKb2JzUmVzcG9uc2USFwoHaGFuZGxlZBgBIAEoDUIGirUYAhgBEiwKBGpvYnMYAiADKAsyFi5jb3J2by52MS5VbmRlbGV0ZWRKb2JCBoq1GAIYARIbCgtrbm93bl9pbmRleBgDIAEoBEIGirUYAhgBMuwCCg9VbmRlbGV0ZVNlcnZpY2USqQEKD0ZpbmRNaXNzaW5nSm9icxIgLmNvcnZvLnYxLkZpbmRNaXNzaW5nSm9ic1JlcXVlc3QaIS5jb3J2by52MS5GaW5kTWlzc2luZ0pvYnNSZXNwb25zZSJRkAIBkrUYEDIOSU5URVJOQUxfRVJST1KitRgRCgVhZG1pbhIEcmVhZBgHIAWC0+STAh86ASoiGi9hcGkvdjEvYWRtaW4vbWlzc2luZy1qb2JzEqwBCgxVbmRlbGV0ZUpvYnMSHS5jb3J2by52MS5VbmRlbGV0ZUpvYnNSZXF1ZXN0Gh4uY29ydm8udjEuVW5kZWxldGVKb2JzUmVzcG9uc2UiXZK1GBAyDklOVEVSTkFMX0VSUk9SorUYEgoFYWRtaW4SBXdyaXRlGAcgBaq1GA4IcxIIdW5kZWxldGUYAYLT5JMCGzoBKiIWL2FwaS92MS9hZG1pbi91bmRlbGV0ZUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_job, file_google_api_annotations]);
 
 /**
- * A job as a backup has it.
+ * A job as it is stored in a backup.
  *
  * @generated from message corvo.v1.BackedUpJob
  */
@@ -124,7 +124,7 @@ export type FindMissingJobsResponse = Message<"corvo.v1.FindMissingJobsResponse"
   shardLogIndexes: bigint[];
 
   /**
-   * The IDs of the clusters from which this server was restored, directly or in several steps, oldest first.
+   * The IDs of the clusters from which this server was restored, directly or through several restores, oldest first.
    *
    * @generated from field: repeated string former_cluster_ids = 5;
    */
@@ -152,7 +152,8 @@ export const FindMissingJobsResponseSchema: GenMessage<FindMissingJobsResponse> 
  */
 export type UndeleteJobsRequest = Message<"corvo.v1.UndeleteJobsRequest"> & {
   /**
-   * The copies that `corvo undelete` has made from a backup. Their format is internal, and belongs to one version of Corvo.
+   * The copies that `corvo undelete` has made from a backup. Their format is internal, and belongs to one version of
+   * Corvo.
    *
    * @generated from field: repeated bytes copies = 1;
    */
@@ -160,8 +161,8 @@ export type UndeleteJobsRequest = Message<"corvo.v1.UndeleteJobsRequest"> & {
 
   /**
    * The log index up to which you know that these jobs have stayed deleted. If another request has brought jobs back to
-   * the namespace since then, this one fails with `WRONG_STATE`, because those jobs may have run. If you omit the field,
-   * the copies count as outdated, and unfinished jobs come back held.
+   * the namespace since then, this request fails with `WRONG_STATE`, because those jobs may have run. If you omit the
+   * field, the copies count as outdated, and unfinished jobs come back held.
    *
    * @generated from field: uint64 known_index = 2;
    */
@@ -190,7 +191,7 @@ export const UndeleteJobsRequestSchema: GenMessage<UndeleteJobsRequest> = /*@__P
   messageDesc(file_corvo_v1_undelete, 3);
 
 /**
- * What has become of one copy.
+ * The outcome for one job copy.
  *
  * @generated from message corvo.v1.UndeletedJob
  */
@@ -231,21 +232,22 @@ export const UndeletedJobSchema: GenMessage<UndeletedJob> = /*@__PURE__*/
  */
 export type UndeleteJobsResponse = Message<"corvo.v1.UndeleteJobsResponse"> & {
   /**
-   * How many of the copies the server has handled. Send the remaining ones again.
+   * How many of the copies the server has handled. Send the remaining copies again.
    *
    * @generated from field: uint32 handled = 1;
    */
   handled: number;
 
   /**
-   * The outcomes of those copies, and the new outcomes of earlier jobs that were held until one of them came back.
+   * The outcomes of the handled copies. The list also has the new outcomes of jobs that were undeleted earlier and held
+   * until one of these copies came back.
    *
    * @generated from field: repeated corvo.v1.UndeletedJob jobs = 2;
    */
   jobs: UndeletedJob[];
 
   /**
-   * The value of `known_index` for your next request. It is 0 if this request had none.
+   * The value of `known_index` for your next request. It is 0 if this request omitted `known_index`.
    *
    * @generated from field: uint64 known_index = 3;
    */
@@ -262,13 +264,13 @@ export const UndeleteJobsResponseSchema: GenMessage<UndeleteJobsResponse> = /*@_
 /**
  * Brings deleted jobs back with their IDs, steps and holds. Use `corvo undelete` instead of calling these methods
  * yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
- * and each request concerns the one namespace that it selects.
+ * and each request applies to a single namespace.
  *
  * @generated from service corvo.v1.UndeleteService
  */
 export const UndeleteService: GenService<{
   /**
-   * Says which of a backup's jobs the server no longer has, and identifies the server's history.
+   * Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
    *
    * @generated from rpc corvo.v1.UndeleteService.FindMissingJobs
    */
@@ -278,8 +280,8 @@ export const UndeleteService: GenService<{
     output: typeof FindMissingJobsResponseSchema;
   },
   /**
-   * Adds copies of deleted jobs, and skips those that still exist. The request fails with `OVERLOADED` while the server
-   * is still freeing the jobs of a cleared queue.
+   * Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
+   * is still removing the jobs of a cleared queue.
    *
    * @generated from rpc corvo.v1.UndeleteService.UndeleteJobs
    */

@@ -228,8 +228,9 @@ export type SetWebhookRequest = Message<"corvo.v1.SetWebhookRequest"> & {
 
   /**
    * A secret that Corvo uses to sign deliveries. Omit it to keep the current secret. An empty string is rejected if the
-   * webhook has a secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the `webhook-signature`
-   * header, as Standard Webhooks specifies. The `X-Corvo-Signature` header always uses the whole secret.
+   * webhook has a secret. If the secret starts with `whsec_`, Corvo decodes the rest as base64 for the
+   * `webhook-signature` header, as Standard Webhooks specifies. The `X-Corvo-Signature` header always uses the whole
+   * secret.
    *
    * @generated from field: optional string secret = 4;
    */
@@ -919,8 +920,8 @@ export const WebhookService: GenService<{
     output: typeof RevealCallbackSecretResponseSchema;
   },
   /**
-   * Replaces the secret that signs the callbacks of your namespace's jobs. It also signs all further attempts of earlier
-   * callbacks, so let your endpoint accept both secrets first.
+   * Replaces the secret that signs the callbacks of your namespace's jobs. The new secret also signs all further
+   * attempts of earlier callbacks, so make your endpoint accept both secrets first.
    *
    * @generated from rpc corvo.v1.WebhookService.SetCallbackSecret
    */

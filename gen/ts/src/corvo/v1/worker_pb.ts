@@ -118,8 +118,8 @@ export const AgentStateSchema: GenMessage<AgentState> = /*@__PURE__*/
  */
 export type Chain = Message<"corvo.v1.Chain"> & {
   /**
-   * The steps of the chain, in order. The first step is the job that you enqueue with the chain, so it must name the
-   * same queue, and it takes its payload and options from that job.
+   * The steps of the chain, in order. The first step stands for the job that you enqueue with the chain. It must name
+   * that job's queue, and takes that job's payload and options.
    *
    * @generated from field: repeated corvo.v1.ChainStep steps = 1;
    */
@@ -305,7 +305,7 @@ export type JobOptions = Message<"corvo.v1.JobOptions"> & {
 
   /**
    * The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-   * it, and the attempt then fails with the error `time limit exceeded`. The default is no limit.
+   * this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
    *
    * @generated from field: int64 time_limit_ms = 135;
    */
@@ -463,8 +463,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   scheduleSlotMs: bigint;
 
   /**
-   * Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests that
-   * contain it.
+   * Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
+   * that contain it.
    *
    * @generated from field: string imported_hold = 138;
    */
@@ -487,7 +487,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   importedWorkflow: Uint8Array;
 
   /**
-   * The batch whose callback this job is. Only the server sets this field, and it rejects requests that contain it.
+   * If the job is a batch's callback, that batch. Only the server sets this field, and it rejects requests that contain
+   * it.
    *
    * @generated from field: corvo.v1.JobBatch callback_of = 176;
    */
@@ -655,7 +656,7 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
 
   /**
    * The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-   * it, and the attempt then fails with the error `time limit exceeded`. The default is no limit.
+   * this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
    *
    * @generated from field: int64 time_limit_ms = 135;
    */
@@ -1281,7 +1282,7 @@ export type FetchResponse = Message<"corvo.v1.FetchResponse"> & {
   attemptsBefore: number;
 
   /**
-   * The `position` of the job's latest output chunk that had one. It is set only if the job has steps.
+   * The most recent `position` that was sent with one of the job's output chunks. It is set only if the job has steps.
    *
    * @generated from field: string output_position = 142;
    */
@@ -1302,15 +1303,15 @@ export type FetchResponse = Message<"corvo.v1.FetchResponse"> & {
   uniqueKey: string;
 
   /**
-   * The batch that the job belongs to, or whose callback it is.
+   * The batch that contains the job, or that enqueued it as a callback.
    *
    * @generated from field: corvo.v1.JobBatch batch = 152;
    */
   batch?: JobBatch | undefined;
 
   /**
-   * The time for which the job was first planned, in Unix milliseconds. It is 0 if the job was due when it was enqueued.
-   * That time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
+   * When the job was originally due to run, in Unix milliseconds. It is 0 if the job was due when it was enqueued. The
+   * enqueue time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
    *
    * @generated from field: uint64 due_ms = 153;
    */
@@ -1551,7 +1552,7 @@ export type FetchBatchJob = Message<"corvo.v1.FetchBatchJob"> & {
   attemptsBefore: number;
 
   /**
-   * The `position` of the job's latest output chunk that had one. It is set only if the job has steps.
+   * The most recent `position` that was sent with one of the job's output chunks. It is set only if the job has steps.
    *
    * @generated from field: string output_position = 142;
    */
@@ -1572,15 +1573,15 @@ export type FetchBatchJob = Message<"corvo.v1.FetchBatchJob"> & {
   uniqueKey: string;
 
   /**
-   * The batch that the job belongs to, or whose callback it is.
+   * The batch that contains the job, or that enqueued it as a callback.
    *
    * @generated from field: corvo.v1.JobBatch batch = 152;
    */
   batch?: JobBatch | undefined;
 
   /**
-   * The time for which the job was first planned, in Unix milliseconds. It is 0 if the job was due when it was enqueued.
-   * That time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
+   * When the job was originally due to run, in Unix milliseconds. It is 0 if the job was due when it was enqueued. The
+   * enqueue time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
    *
    * @generated from field: uint64 due_ms = 153;
    */
@@ -1742,7 +1743,7 @@ export type AckRequest = Message<"corvo.v1.AckRequest"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
    * running it.
    *
    * @generated from field: uint64 fence = 100;
@@ -1810,7 +1811,7 @@ export type AckRequest = Message<"corvo.v1.AckRequest"> & {
   artifacts: JobArtifact[];
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses their keys.
+   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -1918,7 +1919,7 @@ export type AckBatchItem = Message<"corvo.v1.AckBatchItem"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
    * running it.
    *
    * @generated from field: uint64 fence = 100;
@@ -1981,7 +1982,7 @@ export type AckBatchItem = Message<"corvo.v1.AckBatchItem"> & {
   artifacts: JobArtifact[];
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses their keys.
+   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -2196,15 +2197,16 @@ export const LifecycleStreamRequestSchema: GenMessage<LifecycleStreamRequest> = 
  */
 export type QueueSet = Message<"corvo.v1.QueueSet"> & {
   /**
-   * Up to 10,000 queues and patterns, of which 100 can be patterns. If several select the same queue, its own name
-   * applies, or else the longest pattern, or else the first of the longest.
+   * Up to 10,000 queues and patterns, of which 100 can be patterns. If several selectors match a queue, an exact name
+   * wins, and otherwise the longest pattern. Among equally long patterns, the first wins.
    *
    * @generated from field: repeated corvo.v1.QueueSelector selectors = 1;
    */
   selectors: QueueSelector[];
 
   /**
-   * Serves a queue only when those of all earlier selectors are empty. By default, queues share the worker by weight.
+   * Fetches from a queue only when the queues of all earlier selectors are empty. By default, queues share the worker
+   * by weight.
    *
    * @generated from field: bool strict = 2;
    */
@@ -2246,7 +2248,7 @@ export type QueueSelector = Message<"corvo.v1.QueueSelector"> & {
   weight: number;
 
   /**
-   * Leaves out the queues to which this selector applies, although a shorter pattern matches them.
+   * Leaves out the queues to which this selector applies, even if a shorter pattern matches them.
    *
    * @generated from field: bool exclude = 4;
    */
@@ -2440,8 +2442,8 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   scheduleSlotMs: bigint;
 
   /**
-   * Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests that
-   * contain it.
+   * Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
+   * that contain it.
    *
    * @generated from field: string imported_hold = 138;
    */
@@ -2464,7 +2466,8 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   importedWorkflow: Uint8Array;
 
   /**
-   * The batch whose callback this job is. Only the server sets this field, and it rejects requests that contain it.
+   * If the job is a batch's callback, that batch. Only the server sets this field, and it rejects requests that contain
+   * it.
    *
    * @generated from field: corvo.v1.JobBatch callback_of = 176;
    */
@@ -2595,7 +2598,7 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
 
   /**
    * The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-   * it, and the attempt then fails with the error `time limit exceeded`. The default is no limit.
+   * this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
    *
    * @generated from field: int64 time_limit_ms = 135;
    */
@@ -2719,7 +2722,7 @@ export type LifecycleStreamResponse = Message<"corvo.v1.LifecycleStreamResponse"
 
   /**
    * The ID of the frame's queue set. It is empty if the server does not know the ID that you sent, for example after a
-   * restart. The rest of the frame was executed then, and your next fetch must contain `queue_set` again.
+   * restart. In that case the rest of the frame was still executed, and your next fetch must contain `queue_set` again.
    *
    * @generated from field: string queue_set_id = 113;
    */
@@ -2814,7 +2817,7 @@ export type FailRequest = Message<"corvo.v1.FailRequest"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
    * running it.
    *
    * @generated from field: uint64 fence = 100;
@@ -2867,7 +2870,7 @@ export type FailRequest = Message<"corvo.v1.FailRequest"> & {
   final: boolean;
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses their keys.
+   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -2996,7 +2999,7 @@ export type CommitRequest = Message<"corvo.v1.CommitRequest"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
    * running it.
    *
    * @generated from field: uint64 fence = 100;
@@ -3034,7 +3037,7 @@ export type CommitRequest = Message<"corvo.v1.CommitRequest"> & {
   validateOnly: boolean;
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses their keys.
+   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -3130,7 +3133,7 @@ export type ReleaseRequest = Message<"corvo.v1.ReleaseRequest"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
    * running it.
    *
    * @generated from field: uint64 fence = 100;
@@ -3207,16 +3210,17 @@ export type ReleaseRequest = Message<"corvo.v1.ReleaseRequest"> & {
   unstarted: boolean;
 
   /**
-   * Set this if every step's function that has started under this lease has a recorded outcome, or has itself asked
-   * for the release. Otherwise Corvo assumes that the release has cut a function short. If that function has a single
-   * attempt, its step fails with `INTERRUPTED`. Any other function runs again, even if the job is then cancelled.
+   * Set this if every step function that started under this lease has a recorded outcome, or requested the release
+   * itself. Otherwise Corvo assumes that the release interrupted a function. If that function is limited to one
+   * attempt, its step fails with `INTERRUPTED`. A function that allows more attempts runs again, even if the job is
+   * then cancelled.
    *
    * @generated from field: bool between_steps = 127;
    */
   betweenSteps: boolean;
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses their keys.
+   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -3291,7 +3295,7 @@ export type HeartbeatJobUpdate = Message<"corvo.v1.HeartbeatJobUpdate"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit those too, the request fails once the job has been taken from a worker that may still be
+   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
    * running it.
    *
    * @generated from field: uint64 fence = 100;
@@ -3389,8 +3393,8 @@ export type WorkerFacts = Message<"corvo.v1.WorkerFacts"> & {
 
   /**
    * Set this when the worker is about to exit. Corvo removes the worker from the list and clears any `quiet` or `stop`
-   * command for it. An API key that is limited to certain queues cannot clear a command, so the worker stays listed and
-   * the command also applies to the next worker with the same ID.
+   * command for it. An API key that is limited to certain queues cannot clear a command. In that case the worker stays
+   * listed, and the command also applies to the next worker with the same ID.
    *
    * @generated from field: bool leaving = 8;
    */
@@ -3738,8 +3742,8 @@ export type GetServerInfoResponse = Message<"corvo.v1.GetServerInfoResponse"> & 
   clusterId: string;
 
   /**
-   * The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. An older server
-   * would ignore the options of a feature that it does not list.
+   * The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. If an older server
+   * does not list a feature, it ignores that feature's options.
    *
    * @generated from field: repeated string features = 102;
    */
@@ -3791,7 +3795,7 @@ export const ErrorDetailSchema: GenMessage<ErrorDetail> = /*@__PURE__*/
   messageDesc(file_corvo_v1_worker, 47);
 
 /**
- * The batch that a job belongs to, or whose callback it is.
+ * The batch that contains a job, or that enqueued it as a callback.
  *
  * @generated from message corvo.v1.JobBatch
  */
@@ -3804,7 +3808,7 @@ export type JobBatch = Message<"corvo.v1.JobBatch"> & {
   id: string;
 
   /**
-   * How the batch's jobs ended. Only the batch's callback has this field.
+   * How the batch's jobs ended. This field is set only for the batch's callback job.
    *
    * @generated from field: corvo.v1.BatchCounts counts = 2;
    */
