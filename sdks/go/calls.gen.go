@@ -132,9 +132,12 @@ func (c *Client) DeleteSignals(ctx context.Context, jobID string, name string, o
 // back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
 // request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
 // fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that finished
-// while it was waiting for approval, is held again. Steps that called child jobs resume the same children.
-// Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its
-// parent can still use its outcome. If the job has steps, `PreviewRetry` tells you which of them will run again.
+// while it was waiting for approval, is held again. Steps that called child jobs resume the same children. You
+// can retry a finished child job that is not detached only if it is dead or cancelled. Its parent must still be
+// waiting for it, or be suspended without having acted on its failure. Otherwise the request fails with
+// `WRONG_STATE`, unless the retry only continues to undo the child's steps. You cannot retry such a child at all
+// while its parent has a hold other than a question. If the job has steps, `PreviewRetry` tells you which of
+// them will run again.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 //
@@ -148,17 +151,18 @@ func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption)
 }
 
 // Cancel cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
-// question, a budget or its failure in a sequence. If the job is running, its worker finds out with the next
-// heartbeat at the latest. A job that has recorded steps stays unfinished until its handler has had the chance
-// to undo them, unless you set `force`. Without `force`, running step functions are not interrupted. A job with
-// recorded steps accepts a cancellation without `force` under any hold, but its handler runs only when the hold
-// has ended.
+// step's question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is
+// running, its worker finds out with the next heartbeat at the latest. If the job has recorded steps, its
+// handler first gets the chance to undo their work, for example to refund a charge. The job stays unfinished
+// until then, unless you set `force`. Without `force`, running step functions are not interrupted. A job with
+// recorded steps can be cancelled whatever is holding it, provided that you do not set `force`. Its handler can
+// undo the steps only after the hold has ended.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 //
-// Result: `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without
-// steps is cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler
-// has undone them.
+// Result: `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without
+// steps, `cancelling` means that the job is already cancelled and its worker has yet to find out. Without
+// `force`, a job with steps stays unfinished while its handler undoes the work of those steps.
 func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption) (CancelStatus, error) {
 	check, request := new(convert.Check), new(corvov1.CancelJobRequest)
 	request.JobId = jobID
@@ -167,8 +171,8 @@ func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption
 }
 
 // Hold holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-// already has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator
-// or an approval policy.
+// is already held for review, for example by another operator or an approval policy. You can still hold a job
+// that is held only by a budget, by a step's question, or because it failed in a sequence.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) Hold(ctx context.Context, jobID string, options ...CallOption) error {
@@ -259,8 +263,8 @@ type CreateJobTokenOptions struct {
 	// end.
 	Logs bool
 
-	// Questions lets the token read the job's questions too. They are written for reviewers, so they are left out
-	// by default.
+	// Questions lets the token also read the questions that the job's steps ask a person. They are written for
+	// reviewers, so they are left out by default.
 	Questions bool
 
 	// Signals lists the names of the signals that the token may send to the job. By default it may send none. The
@@ -461,7 +465,8 @@ type Flow struct {
 	Sequence *Sequence
 }
 
-// LimitUse says which key of a limit a job counts against, and how much.
+// LimitUse is a limit that applies to a job, and how many units of it the job uses. A key, such as a customer's
+// ID, lets you apply the limit to each customer separately.
 type LimitUse struct {
 	// Name is the name of the limit.
 	Name string
@@ -496,8 +501,8 @@ type Sequence struct {
 	HoldOnFailure bool
 }
 
-// HoldInfo is one reason why a job may not run. A job can have several holds, and runs when all of them have
-// ended.
+// HoldInfo is a reason why a job is in the state `held`, in which no worker can fetch it. A job can have several
+// holds, and runs when all of them have ended.
 type HoldInfo struct {
 	// ID is the hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never
 	// changes: if the job is revised, runs again after it has finished, or asks another question, the job gets a
@@ -516,7 +521,8 @@ type HoldInfo struct {
 	// Policy is the name of the approval policy, for the kind `Policy`.
 	Policy string
 
-	// AmountUSD is the amount in US dollars that an approval lets the step reserve, for the kind `reservation`.
+	// AmountUSD is how many US dollars the step wants to set aside for its cost. Approving the hold allows this
+	// amount. It is set only if `Kind` is `reservation`.
 	AmountUSD float64
 
 	// CreatedAt is when the hold began.
@@ -697,7 +703,7 @@ type JobBatch struct {
 	Counts *BatchCounts
 }
 
-// BatchCounts is how the jobs of a batch had ended when the batch completed.
+// BatchCounts is the number of a batch's jobs with each outcome, counted when the batch completed.
 type BatchCounts struct {
 	// Total is the number of jobs in the batch.
 	Total int
@@ -871,8 +877,8 @@ type JobInfo struct {
 	// worker.
 	Suspended bool
 
-	// Holds lists the job's holds, newest first, except that a question comes last. A finished job lists the holds
-	// that still need a decision. They apply again if you retry the job.
+	// Holds lists the job's holds, newest first, except that a question comes last. A finished job keeps the holds
+	// that still need a reviewer's approval, so that they apply again if you retry the job.
 	Holds []HoldInfo
 
 	// Cancelling is true if the job has been asked to cancel or is rolling back, and has yet to finish undoing its
@@ -1246,10 +1252,11 @@ const (
 	// requests. The request's other options are ignored.
 	SequenceModeReplace SequenceMode = "replace"
 
-	// The payload must be a JSON array. If the latest job has never been leased, held or moved and has room, the
-	// items are appended to its payload and no job is created. A job becomes due when its delay has passed, or as
-	// soon as it is full. A job is full when it has `size` items, or when the next items would take it beyond 256
-	// KiB.
+	// Collects the items of several requests in one job, so each payload must be a JSON array of items. Corvo
+	// appends the items to the payload of the sequence's latest job. It creates a new job instead if that job is
+	// full, or has ever been leased, held or moved. A job is full when it has `size` items, or when the next items
+	// would take it beyond 256 KiB. A full job is due at once, and any other job waits for the delay with which it
+	// was enqueued.
 	SequenceModeCollect SequenceMode = "collect"
 
 	// The latest job is cancelled, even if it is running, and the new job is appended.
@@ -1301,11 +1308,12 @@ const (
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKindImported HoldKind = "imported"
 
-	// The job was retried or revised in a way that needs a reviewer. There are five cases. The job would repeat
-	// work under an earlier approval. It would replace a child job, although a descendant was held, rejected or
-	// moved, or has not undone its steps. A retry would repeat a step but keep a later step's unfinished child job.
-	// A retry would resume a child job whose work the job may have undone. Or the job would start again with a
-	// signal or checkpoint from before its rollback.
+	// The job was retried or revised in a way that needs a reviewer. There are five cases. In the first case, the
+	// job would repeat work without asking for a new approval. In the second, a new child job could take the place
+	// of a descendant that was held, rejected or moved, or has not undone its steps. In the third, a step would run
+	// again while a later step's unfinished child job continues with the old result. In the fourth, a child job
+	// would resume although its parent may undo work that the child needs. In the fifth, the job would start again
+	// after a rollback, with a signal or checkpoint that the rollback may have made out of date.
 	HoldKindRepetition HoldKind = "repetition"
 
 	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
@@ -1365,8 +1373,8 @@ const (
 	// An attempt failed. A `retrying` or `dead` event follows.
 	EventTypeFailed EventType = "failed"
 
-	// Someone retried a job manually, or a child job resumed because its parent was retried. Such a child keeps its
-	// delay.
+	// Someone retried a job manually, or a child job resumed because its parent was retried. If that child has
+	// never started and its scheduled time is still ahead, it waits until that time.
 	EventTypeRetried EventType = "retried"
 
 	// A job was cancelled.
@@ -1445,7 +1453,8 @@ const (
 	// A queue was paused with `DrainQueue`, so that its running jobs can finish.
 	EventTypeQueueDrained EventType = "queue_drained"
 
-	// A queue's pending and scheduled jobs were deleted. The jobs of started workflows may have been kept.
+	// A queue's pending and scheduled jobs were deleted. Unless the request set `include_workflows`, Corvo kept the
+	// jobs that had recorded a step, and the child jobs that a step had enqueued.
 	EventTypeQueueCleared EventType = "queue_cleared"
 
 	// A queue was deleted together with its jobs.

@@ -174,7 +174,7 @@ type PreviewRetryOptions struct {
 	// FromStart previews a retry from the beginning.
 	FromStart bool
 
-	// KeepSteps previews a retry that keeps the records of all other steps.
+	// KeepSteps previews a retry that keeps the results of all steps except the one in `FromStep`.
 	KeepSteps bool
 
 	// Force previews a retry that goes ahead although some of the job's work may not have been undone.
@@ -334,7 +334,7 @@ func (c *Client) SetConcurrency(ctx context.Context, queue string, max int, opti
 
 // SetDepthLimit sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue
 // is full, enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries,
-// chain steps, the children of steps or jobs created by schedules.
+// the next job of a chain, child jobs that a workflow starts, or jobs that a schedule creates.
 //
 // queue: The name of the queue.
 //
@@ -566,7 +566,7 @@ func (c *Client) SetGroupWeight(ctx context.Context, name string, group string, 
 
 // SetGroupDepthLimit limits the unfinished jobs of each group in a queue, so that one group cannot fill the
 // queue. When a group is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries,
-// chain steps, the children of steps or jobs created by schedules.
+// the next job of a chain, child jobs that a workflow starts, or jobs that a schedule creates.
 //
 // name: The name of the queue.
 //
@@ -605,7 +605,8 @@ type ListGroupsOptions struct {
 }
 
 // Groups returns the groups of a queue that have the most pending jobs, or the state of one group. A group is
-// listed only while it has unfinished jobs or its own weight.
+// listed only while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the
+// default.
 //
 // name: The name of the queue.
 func (c *Client) Groups(ctx context.Context, name string, o ListGroupsOptions) (QueueGroups, error) {
@@ -619,8 +620,8 @@ func (c *Client) Groups(ctx context.Context, name string, o ListGroupsOptions) (
 
 // DemandOptions holds the options of [Client.Demand].
 type DemandOptions struct {
-	// Max caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The default is
-	// 1,000.
+	// Max is the most jobs with limits or a group to count in `runnable`. Any further such jobs are left out of the
+	// count, while jobs without limits or a group are not capped. The default is 1,000, and the maximum is 10,000.
 	Max int
 }
 
@@ -849,8 +850,8 @@ type KeyOptions struct {
 	// be an `admin` key for all queues in the `default` namespace, so that you can create more keys with it.
 	Role string
 
-	// QueueScope limits the key to certain queues. Use comma-separated patterns in which `*` matches any text, for
-	// example `emails.*,reports`. By default the key may access all queues. The maximum length is 4,096 characters.
+	// QueueScope limits the key to the queues that match these comma-separated patterns. A `*` matches any text, as
+	// in `emails.*,reports`. By default the key may access all queues. The maximum length is 4,096 characters.
 	QueueScope *string
 
 	// ExpiresAt is when the key expires. By default the key never expires.
@@ -1070,7 +1071,7 @@ func (g *Access) Namespaces(ctx context.Context) ([]NamespaceInfo, error) {
 
 // NamespaceOptions holds the options of [Access.CreateNamespace].
 type NamespaceOptions struct {
-	// Shard is the number of the shard that will store the namespace, starting at 0. The default is the shard with
+	// Shard is the shard that will store the namespace. Shards are numbered from 0. The default is the shard with
 	// the fewest namespaces. A namespace can never change shards, so the request fails if the name is already
 	// assigned to a different shard, for example by an earlier API key or job.
 	Shard *int
@@ -1190,8 +1191,8 @@ type FulltextOptions struct {
 // Fulltext returns the jobs whose payload or tags contain all the words that you search for, newest first. If
 // there are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
 // compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `Limit`
-// has not been reached. Word matching ignores case and accents. The search reads the payloads of queues that
-// have no text index (see `SetTextIndex`).
+// has not been reached. Word matching ignores case and accents. In a queue without a text index (see
+// `SetTextIndex`), the search finds the same jobs but is slower, because it has to read their payloads.
 //
 // text: The text to search for. The maximum length is 1,000 characters.
 func (g *Search) Fulltext(ctx context.Context, text string, o FulltextOptions) (TextMatches, error) {
@@ -1230,7 +1231,7 @@ func (g *Search) Task(ctx context.Context, taskID string) (BulkTask, error) {
 	return decodeBulkTask(response.GetTask()), err
 }
 
-// Tasks returns the background tasks that are running or finished within the last day, newest first.
+// Tasks returns the background tasks that are still running or that finished within the last day, newest first.
 //
 // Result: The background tasks, newest first.
 func (g *Search) Tasks(ctx context.Context) ([]BulkTask, error) {
@@ -1466,9 +1467,9 @@ type UsageOptions struct {
 	// rounded down accordingly.
 	Period time.Duration
 
-	// GroupBy is how to group the usage. The default is `none`. With `hour` or `day`, the groups are UTC hours or
-	// days, oldest first, and their keys are RFC 3339 timestamps. Usage older than 35 days is always grouped by
-	// day.
+	// GroupBy is how to group the usage. Use `queue`, `model`, `provider`, `namespace`, `hour`, `day` or the
+	// default, `none`. With `hour` or `day`, the groups are UTC hours or days, oldest first, and their keys are RFC
+	// 3339 timestamps. Usage older than 35 days is always grouped by day.
 	GroupBy string
 }
 
@@ -1511,22 +1512,22 @@ type LimitOptions struct {
 	// sets a cost. The value 0 means no concurrency limit. The largest allowed value is 1,000,000,000.
 	Concurrency int
 
-	// Rate is the units that the jobs of one key can use per period, charged when a job starts. The value 0 means
-	// no rate limit. The largest allowed value is 1,000,000,000.
+	// Rate is how many jobs with the same key can start per period. A job that sets a cost counts as that many
+	// jobs. The value 0 means no rate limit. The largest allowed value is 1,000,000,000.
 	Rate int
 
 	// Period is the period of `Rate`, up to a day. The default is one second. The longest allowed duration is 24
 	// hours.
 	Period time.Duration
 
-	// Burst is the most units that an idle key can save up and then use at once. The default is what `Rate` allows
-	// in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
+	// Burst is how many jobs with the same key can start at once after an idle period. Costs count as they do for
+	// `Rate`. The default is what `Rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
 	Burst int
 
 	// Patterns applies the limit to every job in the queues that match these patterns, such as `thumbnails.*`. This
-	// includes jobs that are already waiting or running, and queues that are created later. A job that does not
-	// name the limit uses one unit of the empty key. To create or change a limit with patterns, you also need the
-	// permission `queues:configure`. The list can have at most 25 items.
+	// includes jobs that are already waiting or running, and queues that are created later. Jobs that do not list
+	// the limit in `flow.limits` all share one key, the empty string, and each has a cost of 1. To create or change
+	// a limit with patterns, you also need the permission `queues:configure`. The list can have at most 25 items.
 	Patterns []string
 }
 
@@ -1595,8 +1596,9 @@ type LimitKeyOptions struct {
 	// Period is the period of `Rate`, up to a day. The longest allowed duration is 24 hours.
 	Period time.Duration
 
-	// Burst is the most units that the key can save up and then use at once. If you set `Rate`, the default is what
-	// that rate allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
+	// Burst is how many of the key's jobs can start at once after an idle period. Costs count as they do for
+	// `Rate`. If you set `Rate`, the default is what that rate allows in 100 ms, rounded up. The largest allowed
+	// value is 1,000,000,000.
 	Burst int
 }
 
@@ -1607,7 +1609,7 @@ type LimitKeyOptions struct {
 //
 // key: The key that gets its own capacity.
 //
-// Result: The key as it is now.
+// Result: The key's settings, state and usage after the change.
 func (g *Limits) SetKey(ctx context.Context, name string, key string, o LimitKeyOptions, options ...corvo.CallOption) (LimitKeyInfo, error) {
 	check, request := new(convert.Check), new(corvov1.SetLimitKeyRequest)
 	request.Name = name
@@ -1634,7 +1636,7 @@ type PauseLimitKeyOptions struct {
 // key: The key to pause. The empty key stands for the jobs that use the limit without a key, and not for all
 // keys.
 //
-// Result: The key as it is now.
+// Result: The key's settings, state and usage after the change.
 func (g *Limits) Pause(ctx context.Context, name string, key string, o PauseLimitKeyOptions, options ...corvo.CallOption) (LimitKeyInfo, error) {
 	check, request := new(convert.Check), new(corvov1.PauseLimitKeyRequest)
 	request.Name = name
@@ -1644,14 +1646,15 @@ func (g *Limits) Pause(ctx context.Context, name string, key string, o PauseLimi
 	return decodeLimitKeyInfo(response.GetKey()), err
 }
 
-// Resume resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond
-// the key's rate limit, so the next job can start immediately.
+// Resume resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate
+// limit, for example because a job reported a very high cost, Corvo also forgets the excess. The next job can
+// then start immediately.
 //
 // name: The name of the limit.
 //
 // key: The key to resume.
 //
-// Result: The key as it is now.
+// Result: The key's settings, state and usage after the change.
 func (g *Limits) Resume(ctx context.Context, name string, key string, options ...corvo.CallOption) (LimitKeyInfo, error) {
 	check, request := new(convert.Check), new(corvov1.ResumeLimitKeyRequest)
 	request.Name = name
@@ -1670,7 +1673,8 @@ type ListLimitKeysOptions struct {
 }
 
 // Keys returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed
-// only while it has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+// only while it has unfinished jobs, has settings from `Limits.SetKey`, is paused, or has recent usage that
+// still counts against its rate limit.
 //
 // name: The name of the limit.
 func (g *Limits) Keys(ctx context.Context, name string, o ListLimitKeysOptions) (LimitKeys, error) {
@@ -1868,7 +1872,8 @@ type PreviewRetryResult struct {
 	// RepeatedSteps lists the steps that run again or continue when the handler reaches them.
 	RepeatedSteps []PreviewedStep
 
-	// KeptSteps lists the steps that return their recorded result or error.
+	// KeptSteps lists the steps that the retry does not run again. The handler gets their recorded result or error
+	// instead.
 	KeptSteps []PreviewedStep
 }
 
@@ -1884,9 +1889,9 @@ type PreviewedStep struct {
 	State corvo.StepState
 
 	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
-	// second time. This happens if the function has completed, or if the handler ran further steps after the
-	// function failed or was cancelled. For a call, it is true if a new child starts, and false if the call
-	// continues its child.
+	// second time. The retry gives a new key to a completed function that runs again. It can also give one to a
+	// failed or cancelled function, if the handler went on to further steps afterwards. For a step that started a
+	// child job, this field is true if the retry starts a new child, and false if the same child resumes.
 	NewKey bool
 }
 
@@ -1945,7 +1950,8 @@ type WaitReason struct {
 	// Workers lists the IDs of up to 10 workers that are involved.
 	Workers []string
 
-	// Name is the name of the budget, policy or state that is involved.
+	// Name is a name whose meaning depends on `Code`, such as the budget's name for `budget_spent`, or the job's
+	// final state for `finished`.
 	Name string
 
 	// Limit is the limit that is involved, such as a queue's concurrency limit.
@@ -1966,7 +1972,8 @@ type WaitReason struct {
 	// Remedy is a CLI command that would unblock the job, if there is one.
 	Remedy string
 
-	// Key is the key of the limit or sequence, the group, the signal, or the paused pattern that is involved.
+	// Depending on `Code`, the job's limit key, its sequence key, its group, the signal that it is waiting for, or
+	// the pattern that has paused its queue.
 	Key string
 }
 
@@ -2023,8 +2030,9 @@ type QueueInfo struct {
 	// Dead is the number of dead jobs that are still stored.
 	Dead int64
 
-	// Scheduled is the number of jobs in the state `Scheduled`. They are either `Delayed`, or suspended until a
-	// step finishes.
+	// Scheduled is the number of jobs in the state `Scheduled`. This includes the jobs that are waiting for their
+	// scheduled time, which the `Delayed` field counts. It also includes jobs that are waiting for one of their
+	// steps, such as a sleep or a child job.
 	Scheduled int64
 
 	// Retrying is the number of jobs that are waiting to be retried.
@@ -2125,7 +2133,8 @@ type WaitingStep struct {
 
 	// Step is the step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash.
 	// For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs.
-	// If a queue has more than 1,000 patterns, the rest are combined in entries whose `Step` is empty.
+	// Corvo lists up to 1,000 different step patterns per queue. Jobs that wait at any other step are counted in
+	// entries whose `Step` is empty.
 	Step string
 
 	// WaitingFor is what the step is waiting for.
@@ -2272,8 +2281,8 @@ type ClusterStatus struct {
 	// OverloadTotal is the number of requests that this node has rejected because too many writes were waiting.
 	OverloadTotal int64
 
-	// StateHash is a hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at the same
-	// `AppliedIndex`.
+	// StateHash is a hexadecimal checksum for verifying that the nodes have applied the same changes to their data.
+	// Healthy nodes have the same hash at the same `AppliedIndex`.
 	StateHash string
 
 	// Snapshot holds details of this node's snapshots.
@@ -2312,18 +2321,19 @@ type ClusterStatus struct {
 	// BackupAt is when the most recent backup of any node was completed. It is not set if no backup is known.
 	BackupAt time.Time
 
-	// EngineLevel is the version of the job-processing rules that the cluster currently uses. During an upgrade,
-	// the level rises 10 minutes after every node supports a higher level, and it never falls. With several shards,
-	// this is the lowest level of any shard.
+	// EngineLevel is the cluster's engine level, a version number that determines which of Corvo's features are
+	// turned on. During an upgrade, the level rises 10 minutes after every node supports a higher level, and it
+	// never falls. With several shards, this is the lowest level of any shard.
 	EngineLevel int
 
 	// DiskUsage is what uses the space in this node's data directory, for all shards together. It is returned only
 	// if you have access to all queues in the `default` namespace.
 	DiskUsage *DiskUsage
 
-	// DefaultRetention is the retention flags that are in effect. If the nodes have different flags, the values
-	// that keep the most jobs apply. The durations apply to queues that do not set their own, and `max_bytes`
-	// limits the finished jobs of all queues together.
+	// DefaultRetention is how long the cluster keeps finished jobs and how much disk space they may use, as set by
+	// the server's flags. If the nodes have different flags, the values that keep the most jobs apply. The
+	// durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all queues
+	// together.
 	DefaultRetention *Retention
 
 	// SettingDifferences lists the flags that should be equal on all nodes, but are not. They are returned only if
@@ -2448,8 +2458,8 @@ type NodeInfo struct {
 	ContinuousBackup *ContinuousBackupStatus
 }
 
-// ArchiveStatus is the result of a node's background check of its archive. If damage has destroyed the
-// boundaries between several records, they count as one record.
+// ArchiveStatus is the result of a node's background check of its archive. The counts of records can be too low,
+// because neighbouring records count as one if damage has destroyed the boundaries between them.
 type ArchiveStatus struct {
 	// DamagedRecords is the number of damaged records that the node has not repaired yet, for example because
 	// another node is down.
@@ -2469,7 +2479,8 @@ type ArchiveStatus struct {
 	// until the first check has finished.
 	CheckedAt time.Time
 
-	// Problem is why a repair or the latest check has not succeeded.
+	// Problem is the error that kept the node from repairing damaged records, or from checking its archive for
+	// damage. It is empty if there is no such error.
 	Problem string
 }
 
@@ -2511,7 +2522,8 @@ type SearchIndexStatus struct {
 	// Async is true if writes return without waiting for the search index to be updated.
 	Async bool
 
-	// Queued is the number of log entries that have been sent to the search index.
+	// Queued is the total number of Raft log entries sent to the search index, including those that it has already
+	// processed. For the backlog, see `Lag`.
 	Queued int64
 
 	// Applied is the number of log entries that the search index has processed.
@@ -2581,7 +2593,8 @@ type ShardStatus struct {
 // files really take, as `du` does. The figures for the log, the snapshots, the search index and the reserved
 // space can be 10 seconds old.
 type DiskUsage struct {
-	// UnfinishedBytes is the large payloads, checkpoints and results of unfinished jobs.
+	// UnfinishedBytes is the bytes used by the large payloads, checkpoints and results (1 KiB or more) of
+	// unfinished jobs.
 	UnfinishedBytes int64
 
 	// Finished jobs whose retention has not expired.
@@ -2593,7 +2606,8 @@ type DiskUsage struct {
 	// LogBytes is the Raft log.
 	LogBytes int64
 
-	// SnapshotBytes is the snapshots, which contain the unfinished jobs without their large values.
+	// SnapshotBytes is the bytes used by snapshots. A snapshot contains the unfinished jobs, without the data that
+	// `UnfinishedBytes` counts.
 	SnapshotBytes int64
 
 	// SearchIndexBytes is the search index.
@@ -2603,8 +2617,8 @@ type DiskUsage struct {
 	ReservedBytes int64
 }
 
-// SettingDifference is a server flag whose value differs between a cluster's nodes. It can also be a retention
-// flag that has been removed from every node, in which case its last value still applies.
+// SettingDifference is a server flag whose value differs between a cluster's nodes. A retention flag is also
+// reported if you have removed it from every node and the cluster still uses its last value.
 type SettingDifference struct {
 	// Flag is the name of the flag without its leading dashes, such as `retention-dead`.
 	Flag string
@@ -3003,7 +3017,8 @@ type JobFilter struct {
 	// `completed`, `dead` or `cancelled`.
 	States []corvo.JobState
 
-	// Priority matches jobs with this priority: `critical`, `high`, `normal`, or a digit from `3` to `9`.
+	// Priority matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`,
+	// `normal`, and the digits `3` to `9`.
 	Priority *corvo.Priority
 
 	// Tags matches jobs that have all of these tags with these values. Numbers are compared by value. Use a dot in
@@ -3394,8 +3409,8 @@ type FoundJob struct {
 	// CostUSD is the total cost that workers have reported for the job, in US dollars.
 	CostUSD float64
 
-	// Agent is the limits, current iteration and cost of an agent job, except for `iteration_timeout`. This field
-	// is not set for other jobs.
+	// Agent is the limits, current iteration and cost of an agent job. The limit `iteration_timeout` is left out.
+	// For jobs that are not agent jobs, `Agent` is not set.
 	Agent *corvo.AgentPosition
 
 	// Flow is the job's limits, group and sequence, if it has any.
@@ -3416,10 +3431,12 @@ type FoundJob struct {
 // day, until you raise the limit, or until a person approves them. With `reject`, the fetch fails. With
 // `alert_only`, Corvo only emits an event.
 //
-// The per-job limit applies to the total cost of one job. If a heartbeat takes a job over the limit, `hold`
-// holds the job and `reject` cancels it. If an acknowledgement would exceed the limit, `reject` rejects the
-// acknowledgement. If a queue's average cost per acknowledgement exceeds the per-job limit, Corvo treats the
-// queue as if it had reached its daily limit.
+// The per-job limit applies to the total cost of one job. A worker can report cost in a heartbeat, and that cost
+// can take a running job over the limit. The job is then held if `OnExceed` is `hold`, and cancelled if it is
+// `reject`. With `reject`, an acknowledgement whose cost would exceed the limit fails, and the job stays active.
+// Corvo also compares the per-job limit with the average cost that a queue's acknowledgements have reported.
+// While that average is above the limit, `OnExceed` applies to new fetches from the queue, as it does at the
+// daily limit.
 type BudgetInfo struct {
 	// ID is the budget's ID, which starts with `budget_`.
 	ID string
@@ -3587,8 +3604,9 @@ type BulkGroup struct {
 	// Count is the number of jobs in the group.
 	Count int64
 
-	// HoldKind is the kind of the first hold that these jobs list. An approval or rejection would apply to that
-	// hold. The field is empty unless the jobs are held.
+	// HoldKind is why these jobs are held, such as `budget`. If a job has several holds, this is the kind of the
+	// first entry in its `holds`. An approval or rejection would apply to that hold. The field is empty unless the
+	// jobs are held.
 	HoldKind string
 
 	// Suspended is true if the jobs are suspended until a step finishes.
@@ -3652,10 +3670,12 @@ type BulkItemOutcome struct {
 	// JobID is the ID of the job.
 	JobID string
 
-	// `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
-	// `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps
-	// and has completed, rolled back, or compensated for a failure or cancellation. Retry such a job individually
-	// with `from_step` or `from_start`.
+	// `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other value says why the
+	// job was skipped. `not_found` means that the job no longer exists, `wrong_state` that its state does not allow
+	// the action or that it changed after it was selected, and `refused` that the action failed with another error.
+	// `needs_from_step` means that you must choose where the job restarts, so retry it individually with
+	// `from_step` or `from_start`. This applies to a job with steps that has completed, has been rolled back, or
+	// has run steps to compensate for a failure or cancellation.
 	Outcome string
 }
 
@@ -3687,14 +3707,15 @@ type LimitInfo struct {
 	// sets a cost. The value 0 means no concurrency limit.
 	Concurrency int
 
-	// Rate is the units that the jobs of one key can use per period, charged when a job starts. The value 0 means
-	// no rate limit.
+	// Rate is how many jobs with the same key can start per period. A job that sets a cost counts as that many
+	// jobs. The value 0 means no rate limit.
 	Rate int
 
 	// Period is the period of `Rate`.
 	Period time.Duration
 
-	// Burst is the most units that an idle key can save up and then use at once.
+	// Burst is how many jobs with the same key can start at once after an idle period. Costs count as they do for
+	// `Rate`.
 	Burst int
 
 	// UnitsUsed is the units that running jobs are using, summed over all keys.
@@ -3703,7 +3724,8 @@ type LimitInfo struct {
 	// Pending is the number of pending jobs that use the limit.
 	Pending int64
 
-	// OpenKeys is the number of keys that are in use and let jobs start.
+	// OpenKeys is the number of keys that are neither paused nor at their concurrency or rate limit. It counts only
+	// keys that `Limits.Keys` can list, such as those with unfinished jobs.
 	OpenKeys int64
 
 	// FullKeys is the number of keys that are at their concurrency or rate limit.
@@ -3734,14 +3756,15 @@ type LimitKeyInfo struct {
 	// it sets a cost. The value 0 means no concurrency limit.
 	Concurrency int
 
-	// Rate is the units that the jobs of this key can use per period, charged when a job starts. The value 0 means
-	// no rate limit.
+	// Rate is how many jobs with this key can start per period. A job that sets a cost counts as that many jobs.
+	// The value 0 means no rate limit.
 	Rate int
 
 	// Period is the period of `Rate`.
 	Period time.Duration
 
-	// Burst is the most units that an idle key can save up and then use at once.
+	// Burst is how many jobs with the same key can start at once after an idle period. Costs count as they do for
+	// `Rate`.
 	Burst int
 
 	// Overridden is true if the key has its own capacity from `Limits.SetKey`.
@@ -3759,11 +3782,11 @@ type LimitKeyInfo struct {
 	// Holders lists up to 10 of the running jobs that use the key.
 	Holders []LimitHolder
 
-	// Own is the values that were sent to `Limits.SetKey`, if the key has its own capacity.
+	// Own is the concurrency and rate settings that you gave this key with `Limits.SetKey`, if any.
 	Own *LimitOverride
 }
 
-// LimitHolder is a running job that uses a key.
+// LimitHolder is a running job that counts against one key of a limit, such as one customer's key.
 type LimitHolder struct {
 	// JobID is the ID of the job.
 	JobID string
@@ -3778,7 +3801,8 @@ type LimitHolder struct {
 	Cost int
 }
 
-// LimitOverride is the values that one key overrides. The key takes all other values from the limit.
+// LimitOverride is the concurrency and rate settings that `Limits.SetKey` has given to one key of a limit. The
+// key takes all other values from the limit.
 type LimitOverride struct {
 	// Concurrency is the key's concurrency limit in units, or 0 for no concurrency limit.
 	Concurrency int
@@ -3789,7 +3813,8 @@ type LimitOverride struct {
 	// Period is the period of `Rate`.
 	Period time.Duration
 
-	// Burst is the most units that the key can save up and then use at once.
+	// Burst is how many of the key's jobs can start at once after an idle period. Costs count as they do for
+	// `Rate`.
 	Burst int
 }
 
@@ -3798,7 +3823,8 @@ type LimitKeys struct {
 	// Keys lists the keys, starting with the one that has the most pending jobs.
 	Keys []LimitKeyInfo
 
-	// Sampled is true if the limit has so many keys that only some of them were ranked.
+	// Sampled is true if the limit has more than 10,000 keys. Corvo then examines only 10,000 of them, so the list
+	// may miss keys that have many pending jobs.
 	Sampled bool
 }
 
@@ -3876,12 +3902,12 @@ type StatsPoint struct {
 	// single queue.
 	Scheduled int64
 
-	// Wait lists a histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket
-	// of `bounds_ms`.
+	// Wait lists a histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket.
+	// The response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
 	Wait []int64
 
-	// Run lists a histogram of how long attempts ran. Each entry is the number of attempts in one bucket of
-	// `bounds_ms`.
+	// Run lists a histogram of how long attempts ran. Each entry is the number of attempts in one bucket. The
+	// response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
 	Run []int64
 }
 
@@ -3929,7 +3955,8 @@ type ErrorGroup struct {
 
 // ErrorComparison is what distinguishes the jobs of an error group from completed jobs.
 type ErrorComparison struct {
-	// Facts lists up to 20 values that are more common among the failed jobs, largest difference first.
+	// Facts lists up to 20 tag values, payload values or priorities that are more common among failed jobs than
+	// among completed jobs, largest difference first.
 	Facts []ErrorFact
 
 	// Failed is the number of failed jobs that were compared.
@@ -3939,7 +3966,8 @@ type ErrorComparison struct {
 	Completed int
 }
 
-// ErrorFact is a field value that is more common among failed jobs than among completed jobs.
+// ErrorFact is a tag value, payload value or priority that is more common among failed jobs than among completed
+// jobs.
 type ErrorFact struct {
 	// Name is the field's name: `tags.KEY`, `payload.PATH` or `priority`.
 	Name string
@@ -3947,10 +3975,10 @@ type ErrorFact struct {
 	// Value is the field's value, as a string.
 	Value string
 
-	// Failed is the fraction of the failed jobs that have this value, from 0 to 1.
+	// Failed is the fraction of the failed jobs in which the field has this value, from 0 to 1.
 	Failed float64
 
-	// Completed is the fraction of the completed jobs that have this value, from 0 to 1.
+	// Completed is the fraction of the completed jobs in which the field has this value, from 0 to 1.
 	Completed float64
 }
 
@@ -3966,12 +3994,13 @@ type NamespaceInfo struct {
 	// default limits apply.
 	RateLimit *RateLimit
 
-	// MemoryBytes is the memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If there
-	// are several namespaces, a namespace cannot enqueue jobs while it uses more memory than the server has free.
+	// MemoryBytes is the memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If the
+	// server has several namespaces, it rejects this namespace's new jobs while this number exceeds the server's
+	// free memory for jobs. One namespace can therefore fill at most about half of `--max-memory`.
 	MemoryBytes uint64
 
-	// Shard is the number of the shard that stores the namespace, starting at 0. It is not set if the server has
-	// only one shard.
+	// Shard is the shard that stores the namespace. Shards are numbered from 0. The field is not set if the server
+	// has only one shard.
 	Shard int
 
 	// LeaderID is the name of the node that leads the namespace's shard. It is empty if the server has only one
@@ -4137,7 +4166,8 @@ type WebhookDelivery struct {
 	// JobID is the ID of the job that the event is about. It is empty if the event is not about a single job.
 	JobID string
 
-	// Queue is the queue that the event is about, as it is named in the delivery.
+	// Queue is the queue that the event is about. As in the request that the webhook receives, the name has no
+	// prefix for the webhook's own namespace.
 	Queue string
 
 	// At is when the event happened.
@@ -5555,8 +5585,8 @@ func decodeBulkResult(message *corvov1.BulkResponse) (value BulkResult) {
 	return value
 }
 
-// WaitCode is a reason why a job is not running. Each value describes the fields of `ExplainReason` that give
-// the details.
+// WaitCode is a reason why a job is not running. The description of each code says which fields of
+// `ExplainReason` contain the details.
 type WaitCode string
 
 // The values of [WaitCode].
@@ -5597,7 +5627,8 @@ const (
 	// The job has finished. `name` is its final state.
 	WaitCodeFinished WaitCode = "finished"
 
-	// No worker has fetched from the job's queue recently. If known, `at` and `workers` describe the last fetch.
+	// No worker has fetched from the job's queue recently. If known, `workers` has the ID of the queue's most
+	// recent worker, and `at` says when a worker was last seen.
 	WaitCodeNoWorker WaitCode = "no_worker"
 
 	// The job is waiting for the dependencies listed in `job_ids`. `limit` is the total number of dependencies, and
@@ -5631,21 +5662,23 @@ const (
 	// `current` is how much of it is in use, and `workers` lists some of them. `Queues` omits these details.
 	WaitCodeWorkersBusy WaitCode = "workers_busy"
 
-	// One of the job's limits is not letting jobs with this key start. `name` is the limit, `key` is the key, and
-	// `detail` is the key's state. `limit` is the capacity and `current` is how much of it is in use. `job_ids` and
-	// `workers` list some of the jobs that are using it, and `until` says when jobs can start again, if known.
+	// A concurrency or rate limit is keeping the job from starting. `name` is the limit's name, and `key` is the
+	// job's key for that limit, such as a customer ID. `detail` is `full`, `rate_limited` or `paused`. `limit` is
+	// the capacity and `current` is how much of it is in use. `job_ids` lists some of the running jobs that use
+	// this capacity, and `workers` lists their workers. `until` says when jobs can start again, if known.
 	WaitCodeLimit WaitCode = "limit"
 
-	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first
-	// job, and `name` is that job's state, or `suspended` if it is waiting for a step.
+	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, and `job_ids` has the ID
+	// of the job at the front of the sequence. `name` contains the state of that front job, or `suspended` if that
+	// job is waiting for a step.
 	WaitCodeSequence WaitCode = "sequence"
 
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for,
 	// `until` is its deadline, and `job_ids` lists unfinished child jobs.
 	WaitCodeWaitsForStep WaitCode = "waits_for_step"
 
-	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first
-	// jobs of the cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
+	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists up to 10 of
+	// the jobs in that cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
 	WaitCodeDeadlock WaitCode = "deadlock"
 
 	// The job is waiting for the signal given in `key`, but another step, given in `name`, has consumed that signal
@@ -5678,7 +5711,7 @@ const (
 	WaitKindRace WaitKind = "race"
 )
 
-// LimitKeyState is whether a key of a limit lets jobs start.
+// LimitKeyState is whether a limit currently allows the jobs with a given key, such as a customer ID, to start.
 type LimitKeyState string
 
 // The values of [LimitKeyState].
@@ -5686,7 +5719,8 @@ const (
 	// Jobs can start.
 	LimitKeyStateOpen LimitKeyState = "open"
 
-	// The key has reached its concurrency limit, or is reserving capacity for a job with a high cost.
+	// The key has reached its concurrency limit, or its remaining capacity is reserved for a waiting job that needs
+	// more than is free.
 	LimitKeyStateFull LimitKeyState = "full"
 
 	// The key has reached its rate limit.

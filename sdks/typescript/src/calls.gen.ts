@@ -450,8 +450,8 @@ export class SearchBase {
    * Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are
    * no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
    * compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
-   * `limit` has not been reached. Word matching ignores case and accents. The search reads the payloads of
-   * queues that have no text index (see `setTextIndex`).
+   * `limit` has not been reached. Word matching ignores case and accents. In a queue without a text index (see
+   * `setTextIndex`), the search finds the same jobs but is slower, because it has to read their payloads.
    *
    * @param text The text to search for. The maximum length is 1,000 characters.
    */
@@ -502,7 +502,7 @@ export class SearchBase {
   }
 
   /**
-   * Returns the background tasks that are running or finished within the last day, newest first.
+   * Returns the background tasks that are still running or that finished within the last day, newest first.
    *
    * @returns The background tasks, newest first.
    */
@@ -894,7 +894,7 @@ export class Limits {
    *
    * @param key The key that gets its own capacity.
    *
-   * @returns The key as it is now.
+   * @returns The key's settings, state and usage after the change.
    */
   async setKey(name: string, key: string, options: LimitKeyOptions = {}): Promise<LimitKeyInfo> {
     checkOptions("limits.setKey", options, { ...changeOptionNames, concurrency: true, rate: true, periodMs: true, burst: true });
@@ -918,7 +918,7 @@ export class Limits {
    * @param key The key to pause. The empty key stands for the jobs that use the limit without a key, and not for
    * all keys.
    *
-   * @returns The key as it is now.
+   * @returns The key's settings, state and usage after the change.
    */
   async pause(name: string, key: string, options: PauseLimitKeyOptions = {}): Promise<LimitKeyInfo> {
     checkOptions("limits.pause", options, { ...changeOptionNames, durationMs: true });
@@ -932,14 +932,15 @@ export class Limits {
   }
 
   /**
-   * Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the
-   * key's rate limit, so the next job can start immediately.
+   * Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate
+   * limit, for example because a job reported a very high cost, Corvo also forgets the excess. The next job can
+   * then start immediately.
    *
    * @param name The name of the limit.
    *
    * @param key The key to resume.
    *
-   * @returns The key as it is now.
+   * @returns The key's settings, state and usage after the change.
    */
   async resume(name: string, key: string, options: ChangeOptions = {}): Promise<LimitKeyInfo> {
     checkOptions("limits.resume", options, { ...changeOptionNames });
@@ -953,7 +954,8 @@ export class Limits {
 
   /**
    * Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only
-   * while it has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+   * while it has unfinished jobs, has settings from `limits.setKey`, is paused, or has recent usage that still
+   * counts against its rate limit.
    *
    * @param name The name of the limit.
    */
@@ -1457,8 +1459,8 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full,
-   * enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain
-   * steps, the children of steps or jobs created by schedules.
+   * enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next
+   * job of a chain, child jobs that a workflow starts, or jobs that a schedule creates.
    *
    * @param queue The name of the queue.
    *
@@ -1661,9 +1663,12 @@ export class ClientBase extends WorkCalls {
    * and a scheduled or retrying job skips its delay. Use `ifState` to say which state you expect. The request
    * fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with
    * `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that finished while it
-   * was waiting for approval, is held again. Steps that called child jobs resume the same children. Retrying a
-   * child that is not detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent
-   * can still use its outcome. If the job has steps, `previewRetry` tells you which of them will run again.
+   * was waiting for approval, is held again. Steps that called child jobs resume the same children. You can
+   * retry a finished child job that is not detached only if it is dead or cancelled. Its parent must still be
+   * waiting for it, or be suspended without having acted on its failure. Otherwise the request fails with
+   * `WRONG_STATE`, unless the retry only continues to undo the child's steps. You cannot retry such a child at
+   * all while its parent has a hold other than a question. If the job has steps, `previewRetry` tells you which
+   * of them will run again.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    *
@@ -1686,17 +1691,18 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
-   * question, a budget or its failure in a sequence. If the job is running, its worker finds out with the next
-   * heartbeat at the latest. A job that has recorded steps stays unfinished until its handler has had the chance
-   * to undo them, unless you set `force`. Without `force`, running step functions are not interrupted. A job
-   * with recorded steps accepts a cancellation without `force` under any hold, but its handler runs only when
-   * the hold has ended.
+   * step's question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is
+   * running, its worker finds out with the next heartbeat at the latest. If the job has recorded steps, its
+   * handler first gets the chance to undo their work, for example to refund a charge. The job stays unfinished
+   * until then, unless you set `force`. Without `force`, running step functions are not interrupted. A job with
+   * recorded steps can be cancelled whatever is holding it, provided that you do not set `force`. Its handler
+   * can undo the steps only after the hold has ended.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    *
-   * @returns `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without
-   * steps is cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its
-   * handler has undone them.
+   * @returns `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job
+   * without steps, `cancelling` means that the job is already cancelled and its worker has yet to find out.
+   * Without `force`, a job with steps stays unfinished while its handler undoes the work of those steps.
    */
   async cancel(jobId: JobRef, options: CancelJobOptions = {}): Promise<CancelStatus> {
     checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true });
@@ -1710,9 +1716,9 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-   * already has a hold that needs a reviewer's decision and survives a retry, such as a hold from another
-   * operator or an approval policy.
+   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job is
+   * already held for review, for example by another operator or an approval policy. You can still hold a job
+   * that is held only by a budget, by a step's question, or because it failed in a sequence.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    */
@@ -1872,8 +1878,8 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group
-   * is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the
-   * children of steps or jobs created by schedules.
+   * is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a
+   * chain, child jobs that a workflow starts, or jobs that a schedule creates.
    *
    * @param name The name of the queue.
    *
@@ -1909,7 +1915,7 @@ export class ClientBase extends WorkCalls {
 
   /**
    * Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed
-   * only while it has unfinished jobs or its own weight.
+   * only while it has unfinished jobs, or while `setGroupWeight` has given it a weight other than the default.
    *
    * @param name The name of the queue.
    */

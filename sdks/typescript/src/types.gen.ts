@@ -8,7 +8,10 @@ export type StepKind = "run" | "wait" | "call" | "question" | "rollback";
 /** The state of a step. */
 export type StepState = "open" | "completed" | "failed" | "cancelled";
 
-/** A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. */
+/**
+ * A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain
+ * the details.
+ */
 export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling";
 
 /** What a suspended job is waiting for at one step. */
@@ -26,7 +29,7 @@ export type SequenceMode = "append" | "replace" | "collect" | "cancel";
 /** What has put a job on hold. */
 export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "max_cost" | "budget" | "job_budget" | "reservation" | "unknown_limit" | "failed_sequence" | "question" | "rejected" | "imported" | "repetition" | "undeleted";
 
-/** Whether a key of a limit lets jobs start. */
+/** Whether a limit currently allows the jobs with a given key, such as a customer ID, to start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
 
 /** What a schedule does when a run is due but the job from its previous run has not finished. */
@@ -53,9 +56,9 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
 export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted";
 
 /**
- * `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without steps is
- * cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler has
- * undone them.
+ * `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
+ * `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a
+ * job with steps stays unfinished while its handler undoes the work of those steps.
  */
 export type CancelStatus = "cancelled" | "cancelling";
 
@@ -73,9 +76,9 @@ export type OnExceed = "hold" | "reject" | "alert_only";
 
 /**
  * The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
- * `reject`. The actions `approve` and `reject` apply to the first hold that each job lists, and skip jobs that
- * were held again after they were selected or previewed. They never answer a step's question or grant a budget
- * reservation.
+ * `reject`. A job can be held for several reasons at once, and `approve` and `reject` decide only the first
+ * entry in its `holds`. Both actions skip a job that got a new hold after this request or `search.preview`
+ * selected it. They never answer a step's question or grant a budget reservation.
  */
 export type BulkAction = "retry" | "delete" | "cancel" | "move" | "requeue" | "change_priority" | "hold" | "approve" | "reject";
 
@@ -101,7 +104,7 @@ export interface ServerInfo {
 export interface PreviewRetryResult {
   /** The steps that run again or continue when the handler reaches them. */
   repeatedSteps: PreviewedStep[];
-  /** The steps that return their recorded result or error. */
+  /** The steps that the retry does not run again. The handler gets their recorded result or error instead. */
   keptSteps: PreviewedStep[];
 }
 
@@ -115,9 +118,9 @@ export interface PreviewedStep {
   state: StepState;
   /**
    * True if the step's function gets a new idempotency key, so that other services perform its action a second
-   * time. This happens if the function has completed, or if the handler ran further steps after the function
-   * failed or was cancelled. For a call, it is true if a new child starts, and false if the call continues its
-   * child.
+   * time. The retry gives a new key to a completed function that runs again. It can also give one to a failed or
+   * cancelled function, if the handler went on to further steps afterwards. For a step that started a child job,
+   * this field is true if the retry starts a new child, and false if the same child resumes.
    */
   newKey: boolean;
 }
@@ -168,7 +171,10 @@ export interface WaitReason {
   jobIds: string[];
   /** The IDs of up to 10 workers that are involved. */
   workers: string[];
-  /** The name of the budget, policy or state that is involved. */
+  /**
+   * A name whose meaning depends on `code`, such as the budget's name for `budget_spent`, or the job's final
+   * state for `finished`.
+   */
   name: string;
   /** The limit that is involved, such as a queue's concurrency limit. */
   limit: number;
@@ -182,7 +188,10 @@ export interface WaitReason {
   detail: string;
   /** A CLI command that would unblock the job, if there is one. */
   remedy: string;
-  /** The key of the limit or sequence, the group, the signal, or the paused pattern that is involved. */
+  /**
+   * Depending on `code`, the job's limit key, its sequence key, its group, the signal that it is waiting for, or
+   * the pattern that has paused its queue.
+   */
   key: string;
 }
 
@@ -228,7 +237,11 @@ export interface QueueInfo {
   completed: number;
   /** The number of dead jobs that are still stored. */
   dead: number;
-  /** The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes. */
+  /**
+   * The number of jobs in the state `scheduled`. This includes the jobs that are waiting for their scheduled
+   * time, which the `delayed` field counts. It also includes jobs that are waiting for one of their steps, such
+   * as a sleep or a child job.
+   */
   scheduled: number;
   /** The number of jobs that are waiting to be retried. */
   retrying: number;
@@ -304,8 +317,9 @@ export interface WaitingStep {
   queue: string;
   /**
    * The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For
-   * example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If
-   * a queue has more than 1,000 patterns, the rest are combined in entries whose `step` is empty.
+   * example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs.
+   * Corvo lists up to 1,000 different step patterns per queue. Jobs that wait at any other step are counted in
+   * entries whose `step` is empty.
    */
   step: string;
   /** What the step is waiting for. */
@@ -427,8 +441,8 @@ export interface ClusterStatus {
   /** The number of requests that this node has rejected because too many writes were waiting. */
   overloadTotal: number;
   /**
-   * A hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at the same
-   * `appliedIndex`.
+   * A hexadecimal checksum for verifying that the nodes have applied the same changes to their data. Healthy
+   * nodes have the same hash at the same `appliedIndex`.
    */
   stateHash: string;
   /** Details of this node's snapshots. */
@@ -461,9 +475,9 @@ export interface ClusterStatus {
   /** When the most recent backup of any node was completed. It is not set if no backup is known. */
   backupAt: Date | undefined;
   /**
-   * The version of the job-processing rules that the cluster currently uses. During an upgrade, the level rises
-   * 10 minutes after every node supports a higher level, and it never falls. With several shards, this is the
-   * lowest level of any shard.
+   * The cluster's engine level, a version number that determines which of Corvo's features are turned on. During
+   * an upgrade, the level rises 10 minutes after every node supports a higher level, and it never falls. With
+   * several shards, this is the lowest level of any shard.
    */
   engineLevel: number;
   /**
@@ -472,9 +486,9 @@ export interface ClusterStatus {
    */
   diskUsage: DiskUsage | undefined;
   /**
-   * The retention flags that are in effect. If the nodes have different flags, the values that keep the most
-   * jobs apply. The durations apply to queues that do not set their own, and `max_bytes` limits the finished
-   * jobs of all queues together.
+   * How long the cluster keeps finished jobs and how much disk space they may use, as set by the server's flags.
+   * If the nodes have different flags, the values that keep the most jobs apply. The durations apply to queues
+   * that do not set their own, and `max_bytes` limits the finished jobs of all queues together.
    */
   defaultRetention: Retention | undefined;
   /**
@@ -594,8 +608,8 @@ export interface NodeInfo {
 }
 
 /**
- * The result of a node's background check of its archive. If damage has destroyed the boundaries between several
- * records, they count as one record.
+ * The result of a node's background check of its archive. The counts of records can be too low, because
+ * neighbouring records count as one if damage has destroyed the boundaries between them.
  */
 export interface ArchiveStatus {
   /** The number of damaged records that the node has not repaired yet, for example because another node is down. */
@@ -614,7 +628,10 @@ export interface ArchiveStatus {
    * check has finished.
    */
   checkedAt: Date | undefined;
-  /** Why a repair or the latest check has not succeeded. */
+  /**
+   * The error that kept the node from repairing damaged records, or from checking its archive for damage. It is
+   * empty if there is no such error.
+   */
   problem: string;
 }
 
@@ -659,7 +676,10 @@ export interface SearchIndexStatus {
   state: string;
   /** True if writes return without waiting for the search index to be updated. */
   async: boolean;
-  /** The number of log entries that have been sent to the search index. */
+  /**
+   * The total number of Raft log entries sent to the search index, including those that it has already
+   * processed. For the backlog, see `lag`.
+   */
   queued: number;
   /** The number of log entries that the search index has processed. */
   applied: number;
@@ -716,7 +736,7 @@ export interface ShardStatus {
  * seconds old.
  */
 export interface DiskUsage {
-  /** The large payloads, checkpoints and results of unfinished jobs. */
+  /** The bytes used by the large payloads, checkpoints and results (1 KiB or more) of unfinished jobs. */
   unfinishedBytes: number;
   /** Finished jobs whose retention has not expired. */
   finishedBytes: number;
@@ -724,7 +744,10 @@ export interface DiskUsage {
   reclaimableBytes: number;
   /** The Raft log. */
   logBytes: number;
-  /** The snapshots, which contain the unfinished jobs without their large values. */
+  /**
+   * The bytes used by snapshots. A snapshot contains the unfinished jobs, without the data that
+   * `unfinishedBytes` counts.
+   */
   snapshotBytes: number;
   /** The search index. */
   searchIndexBytes: number;
@@ -733,8 +756,8 @@ export interface DiskUsage {
 }
 
 /**
- * A server flag whose value differs between a cluster's nodes. It can also be a retention flag that has been
- * removed from every node, in which case its last value still applies.
+ * A server flag whose value differs between a cluster's nodes. A retention flag is also reported if you have
+ * removed it from every node and the cluster still uses its last value.
  */
 export interface SettingDifference {
   /** The name of the flag without its leading dashes, such as `retention-dead`. */
@@ -1092,7 +1115,10 @@ export interface JobFilter {
    * `dead` or `cancelled`.
    */
   state?: readonly JobState[];
-  /** Matches jobs with this priority: `critical`, `high`, `normal`, or a digit from `3` to `9`. */
+  /**
+   * Matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`, `normal`,
+   * and the digits `3` to `9`.
+   */
   priority?: Priority;
   /**
    * Matches jobs that have all of these tags with these values. Numbers are compared by value. Use a dot in the
@@ -1432,8 +1458,8 @@ export interface FoundJob {
   /** The total cost that workers have reported for the job, in US dollars. */
   costUsd: number;
   /**
-   * The limits, current iteration and cost of an agent job, except for `iteration_timeout`. This field is not
-   * set for other jobs.
+   * The limits, current iteration and cost of an agent job. The limit `iteration_timeout` is left out. For jobs
+   * that are not agent jobs, `agent` is not set.
    */
   agent: AgentPosition | undefined;
   /** The job's limits, group and sequence, if it has any. */
@@ -1490,7 +1516,10 @@ export interface Flow {
   sequence: Sequence | undefined;
 }
 
-/** Says which key of a limit a job counts against, and how much. */
+/**
+ * A limit that applies to a job, and how many units of it the job uses. A key, such as a customer's ID, lets you
+ * apply the limit to each customer separately.
+ */
 export interface LimitUse {
   /** The name of the limit. */
   name: string;
@@ -1529,7 +1558,10 @@ export interface Sequence {
   holdOnFailure: boolean;
 }
 
-/** One reason why a job may not run. A job can have several holds, and runs when all of them have ended. */
+/**
+ * A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and
+ * runs when all of them have ended.
+ */
 export interface HoldInfo {
   /**
    * The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never changes:
@@ -1545,7 +1577,10 @@ export interface HoldInfo {
   step: string;
   /** The name of the approval policy, for the kind `policy`. */
   policy: string;
-  /** The amount in US dollars that an approval lets the step reserve, for the kind `reservation`. */
+  /**
+   * How many US dollars the step wants to set aside for its cost. Approving the hold allows this amount. It is
+   * set only if `kind` is `reservation`.
+   */
   amountUsd: number;
   /** When the hold began. */
   createdAt: Date | undefined;
@@ -1559,10 +1594,12 @@ export interface HoldInfo {
  * day, until you raise the limit, or until a person approves them. With `reject`, the fetch fails. With
  * `alert_only`, Corvo only emits an event.
  *
- * The per-job limit applies to the total cost of one job. If a heartbeat takes a job over the limit, `hold`
- * holds the job and `reject` cancels it. If an acknowledgement would exceed the limit, `reject` rejects the
- * acknowledgement. If a queue's average cost per acknowledgement exceeds the per-job limit, Corvo treats the
- * queue as if it had reached its daily limit.
+ * The per-job limit applies to the total cost of one job. A worker can report cost in a heartbeat, and that cost
+ * can take a running job over the limit. The job is then held if `onExceed` is `hold`, and cancelled if it is
+ * `reject`. With `reject`, an acknowledgement whose cost would exceed the limit fails, and the job stays active.
+ * Corvo also compares the per-job limit with the average cost that a queue's acknowledgements have reported.
+ * While that average is above the limit, `onExceed` applies to new fetches from the queue, as it does at the
+ * daily limit.
  */
 export interface BudgetInfo {
   /** The budget's ID, which starts with `budget_`. */
@@ -1699,8 +1736,9 @@ export interface BulkGroup {
   /** The number of jobs in the group. */
   count: number;
   /**
-   * The kind of the first hold that these jobs list. An approval or rejection would apply to that hold. The
-   * field is empty unless the jobs are held.
+   * Why these jobs are held, such as `budget`. If a job has several holds, this is the kind of the first entry
+   * in its `holds`. An approval or rejection would apply to that hold. The field is empty unless the jobs are
+   * held.
    */
   holdKind: string;
   /** True if the jobs are suspended until a step finishes. */
@@ -1751,10 +1789,12 @@ export interface BulkItemOutcome {
   /** The ID of the job. */
   jobId: string;
   /**
-   * `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
-   * `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps
-   * and has completed, rolled back, or compensated for a failure or cancellation. Retry such a job individually
-   * with `from_step` or `from_start`.
+   * `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other value says why the
+   * job was skipped. `not_found` means that the job no longer exists, `wrong_state` that its state does not
+   * allow the action or that it changed after it was selected, and `refused` that the action failed with another
+   * error. `needs_from_step` means that you must choose where the job restarts, so retry it individually with
+   * `from_step` or `from_start`. This applies to a job with steps that has completed, has been rolled back, or
+   * has run steps to compensate for a failure or cancellation.
    */
   outcome: string;
 }
@@ -1833,19 +1873,22 @@ export interface LimitInfo {
    */
   concurrency: number;
   /**
-   * The units that the jobs of one key can use per period, charged when a job starts. The value 0 means no rate
-   * limit.
+   * How many jobs with the same key can start per period. A job that sets a cost counts as that many jobs. The
+   * value 0 means no rate limit.
    */
   rate: number;
   /** The period of `rate` in milliseconds. */
   periodMs: number;
-  /** The most units that an idle key can save up and then use at once. */
+  /** How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`. */
   burst: number;
   /** The units that running jobs are using, summed over all keys. */
   unitsUsed: number;
   /** The number of pending jobs that use the limit. */
   pending: number;
-  /** The number of keys that are in use and let jobs start. */
+  /**
+   * The number of keys that are neither paused nor at their concurrency or rate limit. It counts only keys that
+   * `limits.keys` can list, such as those with unfinished jobs.
+   */
   openKeys: number;
   /** The number of keys that are at their concurrency or rate limit. */
   fullKeys: number;
@@ -1871,13 +1914,13 @@ export interface LimitKeyInfo {
    */
   concurrency: number;
   /**
-   * The units that the jobs of this key can use per period, charged when a job starts. The value 0 means no rate
-   * limit.
+   * How many jobs with this key can start per period. A job that sets a cost counts as that many jobs. The value
+   * 0 means no rate limit.
    */
   rate: number;
   /** The period of `rate` in milliseconds. */
   periodMs: number;
-  /** The most units that an idle key can save up and then use at once. */
+  /** How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`. */
   burst: number;
   /** True if the key has its own capacity from `limits.setKey`. */
   overridden: boolean;
@@ -1889,11 +1932,11 @@ export interface LimitKeyInfo {
   opensAt: Date | undefined;
   /** Up to 10 of the running jobs that use the key. */
   holders: LimitHolder[];
-  /** The values that were sent to `limits.setKey`, if the key has its own capacity. */
+  /** The concurrency and rate settings that you gave this key with `limits.setKey`, if any. */
   own: LimitOverride | undefined;
 }
 
-/** A running job that uses a key. */
+/** A running job that counts against one key of a limit, such as one customer's key. */
 export interface LimitHolder {
   /** The ID of the job. */
   jobId: string;
@@ -1905,7 +1948,10 @@ export interface LimitHolder {
   cost: number;
 }
 
-/** The values that one key overrides. The key takes all other values from the limit. */
+/**
+ * The concurrency and rate settings that `limits.setKey` has given to one key of a limit. The key takes all
+ * other values from the limit.
+ */
 export interface LimitOverride {
   /** The key's concurrency limit in units, or 0 for no concurrency limit. */
   concurrency: number | undefined;
@@ -1913,7 +1959,7 @@ export interface LimitOverride {
   rate: number | undefined;
   /** The period of `rate` in milliseconds. */
   periodMs: number;
-  /** The most units that the key can save up and then use at once. */
+  /** How many of the key's jobs can start at once after an idle period. Costs count as they do for `rate`. */
   burst: number;
 }
 
@@ -1921,7 +1967,10 @@ export interface LimitOverride {
 export interface LimitKeys {
   /** The keys, starting with the one that has the most pending jobs. */
   keys: LimitKeyInfo[];
-  /** True if the limit has so many keys that only some of them were ranked. */
+  /**
+   * True if the limit has more than 10,000 keys. Corvo then examines only 10,000 of them, so the list may miss
+   * keys that have many pending jobs.
+   */
   sampled: boolean;
 }
 
@@ -1982,11 +2031,14 @@ export interface StatsPoint {
   /** The number of scheduled jobs at the start of the interval. It is set only if you request a single queue. */
   scheduled: number;
   /**
-   * A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket of
-   * `bounds_ms`.
+   * A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket. The
+   * response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
    */
   wait: number[];
-  /** A histogram of how long attempts ran. Each entry is the number of attempts in one bucket of `bounds_ms`. */
+  /**
+   * A histogram of how long attempts ran. Each entry is the number of attempts in one bucket. The response's
+   * `bounds_ms` gives the buckets' upper bounds in milliseconds.
+   */
   run: number[];
 }
 
@@ -2029,7 +2081,10 @@ export interface ErrorGroup {
 
 /** What distinguishes the jobs of an error group from completed jobs. */
 export interface ErrorComparison {
-  /** Up to 20 values that are more common among the failed jobs, largest difference first. */
+  /**
+   * Up to 20 tag values, payload values or priorities that are more common among failed jobs than among
+   * completed jobs, largest difference first.
+   */
   facts: ErrorFact[];
   /** The number of failed jobs that were compared. */
   failed: number;
@@ -2037,15 +2092,15 @@ export interface ErrorComparison {
   completed: number;
 }
 
-/** A field value that is more common among failed jobs than among completed jobs. */
+/** A tag value, payload value or priority that is more common among failed jobs than among completed jobs. */
 export interface ErrorFact {
   /** The field's name: `tags.KEY`, `payload.PATH` or `priority`. */
   name: string;
   /** The field's value, as a string. */
   value: string;
-  /** The fraction of the failed jobs that have this value, from 0 to 1. */
+  /** The fraction of the failed jobs in which the field has this value, from 0 to 1. */
   failed: number;
-  /** The fraction of the completed jobs that have this value, from 0 to 1. */
+  /** The fraction of the completed jobs in which the field has this value, from 0 to 1. */
   completed: number;
 }
 
@@ -2061,13 +2116,14 @@ export interface NamespaceInfo {
    */
   rateLimit: RateLimit | undefined;
   /**
-   * The memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If there are several
-   * namespaces, a namespace cannot enqueue jobs while it uses more memory than the server has free.
+   * The memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If the server has
+   * several namespaces, it rejects this namespace's new jobs while this number exceeds the server's free memory
+   * for jobs. One namespace can therefore fill at most about half of `--max-memory`.
    */
   memoryBytes: number;
   /**
-   * The number of the shard that stores the namespace, starting at 0. It is not set if the server has only one
-   * shard.
+   * The shard that stores the namespace. Shards are numbered from 0. The field is not set if the server has only
+   * one shard.
    */
   shard: number | undefined;
   /**
@@ -2314,7 +2370,10 @@ export interface WebhookDelivery {
   type: string;
   /** The ID of the job that the event is about. It is empty if the event is not about a single job. */
   jobId: string;
-  /** The queue that the event is about, as it is named in the delivery. */
+  /**
+   * The queue that the event is about. As in the request that the webhook receives, the name has no prefix for
+   * the webhook's own namespace.
+   */
   queue: string;
   /** When the event happened. */
   at: Date | undefined;
@@ -2349,7 +2408,7 @@ export interface JobBatch {
   counts: BatchCounts | undefined;
 }
 
-/** How the jobs of a batch had ended when the batch completed. */
+/** The number of a batch's jobs with each outcome, counted when the batch completed. */
 export interface BatchCounts {
   /** The number of jobs in the batch. */
   total: number;
@@ -2502,8 +2561,8 @@ export interface JobInfo<Result = unknown> {
   /** True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker. */
   suspended: boolean;
   /**
-   * The job's holds, newest first, except that a question comes last. A finished job lists the holds that still
-   * need a decision. They apply again if you retry the job.
+   * The job's holds, newest first, except that a question comes last. A finished job keeps the holds that still
+   * need a reviewer's approval, so that they apply again if you retry the job.
    */
   holds: HoldInfo[];
   /** True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps. */
@@ -2598,7 +2657,7 @@ export interface PreviewRetryOptions extends CallOptions {
   fromStep?: string;
   /** Previews a retry from the beginning. */
   fromStart?: boolean;
-  /** Previews a retry that keeps the records of all other steps. */
+  /** Previews a retry that keeps the results of all steps except the one in `fromStep`. */
   keepSteps?: boolean;
   /** Previews a retry that goes ahead although some of the job's work may not have been undone. */
   force?: boolean;
@@ -2673,32 +2732,33 @@ export interface RetryJobOptions extends ChangeOptions {
   /**
    * Runs a finished job again from this step, by removing the step's record and the records of all steps that
    * followed it. The removed steps get new idempotency keys by the same rule as with `fromStart`. You need
-   * `force` if the retry keeps work that the removed steps may have undone. By default, a job continues after
-   * its completed steps. That default fails with `WRONG_STATE` if a job with steps has completed, rolled back,
-   * or compensated for a failure or cancellation.
+   * `force` if a removed step may have undone a step that is kept, for example if the retry removes a refund and
+   * keeps the charge. By default, a job continues after its completed steps. Such a plain retry fails with
+   * `WRONG_STATE` if a job with steps has completed or has finished rolling back. It can also fail if the
+   * handler ran further steps after a failure or cancellation, because those steps may have undone earlier work.
    */
   fromStep?: string;
   /**
-   * Runs a finished job again from the beginning, by removing all of its steps. A step gets a new idempotency
-   * key if its function has completed, or if the handler ran further steps after the function failed or was
-   * cancelled.
+   * Runs a finished job again from the beginning, by removing all of its steps. A step whose function has
+   * completed gets a new idempotency key, so other services perform its action again. A step whose function
+   * failed or was cancelled gets a new key if the handler went on to further steps afterwards.
    */
   fromStart?: boolean;
   /**
    * Keeps the records of all steps that you do not name. With `fromStep`, only that step runs again, and later
-   * steps do not. Without `fromStep`, the job continues after its recorded steps even if it has completed, or
-   * has compensated for a failure or cancellation. If the named step called a child job and has not completed,
-   * it resumes that child instead of starting a new child. You need the permission `jobs:approve`, because the
-   * records that are kept can contradict the new result.
+   * steps do not. If the named step started a child job and has not completed, the same child resumes and no new
+   * child starts. Without `fromStep`, the job continues after its recorded steps. It does so even if it has
+   * completed, or if its handler ran further steps after a failure or cancellation. You need the permission
+   * `jobs:approve`, because the steps that are kept may rely on a result that the retry changes.
    */
   keepSteps?: boolean;
   /**
    * Lets the retry go ahead although some of the job's work may not have been undone. With `fromStart` or
    * `fromStep`, that work is repeated. For example, a card whose refund failed can be charged again. Without
-   * those options, `force` continues a rollback although some child jobs have not undone their steps. It skips
-   * the undos of the steps that called those children. Set `force` only if nothing is left to undo, or if you
-   * have undone it in another way. With `fromStep`, it also confirms that none of the kept steps was undone. You
-   * need the permission `jobs:approve`.
+   * `fromStart` or `fromStep`, `force` continues a rollback that has stopped because child jobs did not undo
+   * their steps. The steps that started those children are not undone either. Set `force` only if nothing is
+   * left to undo, or if you have undone it in another way. If you combine `force` with `fromStep`, you must also
+   * be sure that none of the steps that the retry keeps was undone. You need the permission `jobs:approve`.
    */
   force?: boolean;
   /**
@@ -2742,8 +2802,9 @@ export interface ApproveJobOptions extends ChangeOptions {
   note?: string;
   /**
    * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no
-   * longer has that hold. You must set this field to answer a question or to approve a reservation. Without it,
-   * the request applies to the first of the job's `holds`.
+   * longer has that hold. This field is required to answer a question that one of the job's steps has asked, or
+   * to let a step reserve more money than is available. It is also required if you identify the job by its key.
+   * In other cases, the default is the first of the job's `holds`.
    */
   holdId?: string;
 }
@@ -2754,8 +2815,9 @@ export interface RejectJobOptions extends ChangeOptions {
   note?: string;
   /**
    * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no
-   * longer has that hold. You must set this field to answer a question. Without it, the request applies to the
-   * first of the job's `holds`.
+   * longer has that hold. This field is required to say no to a question that one of the job's steps has asked.
+   * It is also required if you identify the job by its key. In other cases, the default is the first of the
+   * job's `holds`.
    */
   holdId?: string;
 }
@@ -2796,8 +2858,8 @@ export interface CreateJobTokenOptions extends CallOptions {
    */
   logs?: boolean;
   /**
-   * Lets the token read the job's questions too. They are written for reviewers, so they are left out by
-   * default.
+   * Lets the token also read the questions that the job's steps ask a person. They are written for reviewers, so
+   * they are left out by default.
    */
   questions?: boolean;
   /**
@@ -2826,8 +2888,8 @@ export interface ListGroupsOptions extends CallOptions {
 /** The options of `client.demand`. */
 export interface DemandOptions extends CallOptions {
   /**
-   * Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The default is
-   * 1,000.
+   * The most jobs with limits or a group to count in `runnable`. Any further such jobs are left out of the
+   * count, while jobs without limits or a group are not capped. The default is 1,000, and the maximum is 10,000.
    */
   max?: number;
 }
@@ -2906,7 +2968,7 @@ export interface KeyOptions extends ChangeOptions {
    */
   role?: string;
   /**
-   * Limits the key to certain queues. Use comma-separated patterns in which `*` matches any text, for example
+   * Limits the key to the queues that match these comma-separated patterns. A `*` matches any text, as in
    * `emails.*,reports`. By default the key may access all queues. The maximum length is 4,096 characters.
    */
   queueScope?: string;
@@ -2970,7 +3032,7 @@ export interface AuditFilter extends CallOptions {
 /** The options of `client.access.createNamespace`. */
 export interface NamespaceOptions extends ChangeOptions {
   /**
-   * The number of the shard that will store the namespace, starting at 0. The default is the shard with the
+   * The shard that will store the namespace. Shards are numbered from 0. The default is the shard with the
    * fewest namespaces. A namespace can never change shards, so the request fails if the name is already assigned
    * to a different shard, for example by an earlier API key or job.
    */
@@ -3098,8 +3160,9 @@ export interface UsageOptions extends CallOptions {
    */
   period?: string;
   /**
-   * How to group the usage. The default is `none`. With `hour` or `day`, the groups are UTC hours or days,
-   * oldest first, and their keys are RFC 3339 timestamps. Usage older than 35 days is always grouped by day.
+   * How to group the usage. Use `queue`, `model`, `provider`, `namespace`, `hour`, `day` or the default, `none`.
+   * With `hour` or `day`, the groups are UTC hours or days, oldest first, and their keys are RFC 3339
+   * timestamps. Usage older than 35 days is always grouped by day.
    */
   groupBy?: "none" | "queue" | "model" | "provider" | "namespace" | "hour" | "day";
 }
@@ -3127,8 +3190,8 @@ export interface LimitOptions extends ChangeOptions {
    */
   concurrency?: number;
   /**
-   * The units that the jobs of one key can use per period, charged when a job starts. The value 0 means no rate
-   * limit. The largest allowed value is 1,000,000,000.
+   * How many jobs with the same key can start per period. A job that sets a cost counts as that many jobs. The
+   * value 0 means no rate limit. The largest allowed value is 1,000,000,000.
    */
   rate?: number;
   /**
@@ -3137,15 +3200,16 @@ export interface LimitOptions extends ChangeOptions {
    */
   periodMs?: number;
   /**
-   * The most units that an idle key can save up and then use at once. The default is what `rate` allows in 100
-   * ms, rounded up. The largest allowed value is 1,000,000,000.
+   * How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`.
+   * The default is what `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
    */
   burst?: number;
   /**
    * Applies the limit to every job in the queues that match these patterns, such as `thumbnails.*`. This
-   * includes jobs that are already waiting or running, and queues that are created later. A job that does not
-   * name the limit uses one unit of the empty key. To create or change a limit with patterns, you also need the
-   * permission `queues:configure`. The list can have at most 25 items.
+   * includes jobs that are already waiting or running, and queues that are created later. Jobs that do not list
+   * the limit in `flow.limits` all share one key, the empty string, and each has a cost of 1. To create or
+   * change a limit with patterns, you also need the permission `queues:configure`. The list can have at most 25
+   * items.
    */
   patterns?: readonly string[];
 }
@@ -3165,8 +3229,9 @@ export interface LimitKeyOptions extends ChangeOptions {
   /** The period of `rate` in milliseconds, up to a day. The longest allowed duration is 24 hours. */
   periodMs?: number;
   /**
-   * The most units that the key can save up and then use at once. If you set `rate`, the default is what that
-   * rate allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
+   * How many of the key's jobs can start at once after an idle period. Costs count as they do for `rate`. If you
+   * set `rate`, the default is what that rate allows in 100 ms, rounded up. The largest allowed value is
+   * 1,000,000,000.
    */
   burst?: number;
 }

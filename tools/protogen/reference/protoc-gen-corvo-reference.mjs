@@ -39,7 +39,7 @@ function index(files, extensions) {
   const services = files.flatMap((file) => file.services).sort((a, b) => a.name.localeCompare(b.name));
   return [
     "# REST and RPC methods",
-    "This page lists every method of Corvo's API. [Calling the API](../calling-the-api.md) explains URLs, authentication and errors. " +
+    "This page lists every method of Corvo's API. For URLs, authentication and errors, see [Calling the API](../calling-the-api.md). " +
       "A running server also describes its REST API at `/docs`, and serves an OpenAPI document at `/openapi.json`.",
     ...services.flatMap((service) => [
       `## ${service.name}`,
@@ -66,7 +66,7 @@ function page(file, allFiles, extensions) {
   return [
     `# ${file.services.map(({ name }) => name).join(" and ") || pageName(file).replace(".md", "")}`,
     ...file.services.map((service) => prose(comment(service))),
-    "Fields have the same name in REST and RPC unless the table gives both. [Calling the API](../calling-the-api.md) explains how they are encoded.",
+    "Fields have the same name in REST and RPC unless the table gives both. For how their values are encoded, see [Calling the API](../calling-the-api.md).",
     ...methods.flatMap((method) => methodSection(method, extensions)),
     types.length > 0 ? "## Types" : "",
     ...types.flatMap((type) => [

@@ -373,8 +373,9 @@ type ImportJobsRequest struct {
 	Data []byte `protobuf:"bytes,1,opt,name=data,proto3" json:"data,omitempty"`
 	// The namespace to import the jobs into. The default is the namespace named in the JSON document.
 	Namespace string `protobuf:"bytes,2,opt,name=namespace,proto3" json:"namespace,omitempty"`
-	// Imports only the jobs that were in one of these states, and keeps the run times of scheduled jobs. If you omit this
-	// field, every job is enqueued to run immediately, including jobs that had already finished.
+	// Imports only the jobs that were in one of these states when they were exported. Setting this field also makes
+	// scheduled jobs keep their run times. If you omit this field, every job is enqueued to run immediately, including
+	// jobs that had already finished.
 	State []string `protobuf:"bytes,3,rep,name=state,proto3" json:"state,omitempty"`
 	// Checks the jobs without importing them.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
@@ -521,8 +522,8 @@ type PurgeJobsRequest struct {
 	// to delete all finished jobs. This age overrides each queue's own retention. By default, only jobs whose retention
 	// has expired are deleted.
 	OlderThan string `protobuf:"bytes,1,opt,name=older_than,json=olderThan,proto3" json:"older_than,omitempty"`
-	// Checks the request without executing it. You get the error that the real request would return, or else the numbers
-	// of jobs that it would delete because of their age.
+	// Checks the request without executing it. You get the error that the real request would return, or else a count of
+	// the completed, dead and cancelled jobs that are old enough to be deleted.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -643,7 +644,7 @@ type CaptureProfileRequest struct {
 	// memory that stays in use. `snapshot` captures every object on the heap, and the node stops responding while it does
 	// so.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// How many seconds to record, from 1 to 60. The default is 5. A snapshot ignores this field.
+	// How many seconds to record, from 1 to 60. The default is 5. This field is ignored if `kind` is `snapshot`.
 	Seconds       uint32 `protobuf:"varint,2,opt,name=seconds,proto3" json:"seconds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

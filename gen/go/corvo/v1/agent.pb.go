@@ -206,8 +206,9 @@ type ListIterationsRequest struct {
 	// The ID of the job.
 	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -492,8 +493,8 @@ type ApprovalPolicy struct {
 	TagValue string `protobuf:"bytes,7,opt,name=tag_value,json=tagValue,proto3" json:"tag_value,omitempty"`
 	// When the policy was created.
 	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	// Conditions on the job's tags, as a JSON object of tag names and string values. Each tag counts as a separate
-	// condition.
+	// Conditions on the job's tags, as a JSON object of tag names and string values. With the mode `all`, a job must have
+	// every listed tag. With `any`, one of them is enough.
 	TagsJson string `protobuf:"bytes,100,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
 	// A condition that matches once the job has cost at least this many US dollars, including the current iteration.
 	MinCostUsd *float64 `protobuf:"fixed64,101,opt,name=min_cost_usd,json=minCostUsd,proto3,oneof" json:"min_cost_usd,omitempty"`
@@ -632,8 +633,9 @@ func (x *ApprovalPolicy) GetAnswerWithinSeconds() int32 {
 // The parameters of `ListApprovalPolicies`.
 type ListApprovalPoliciesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -747,8 +749,8 @@ type SetApprovalPolicyRequest struct {
 	TagKey string `protobuf:"bytes,5,opt,name=tag_key,json=tagKey,proto3" json:"tag_key,omitempty"`
 	// The value that the tag named in `tag_key` must have.
 	TagValue string `protobuf:"bytes,6,opt,name=tag_value,json=tagValue,proto3" json:"tag_value,omitempty"`
-	// Conditions on the job's tags, as a JSON object of up to 10 tag names and string values. Each tag counts as a
-	// separate condition.
+	// Conditions on the job's tags, as a JSON object of up to 10 tag names and string values. With the mode `all`, a job
+	// must have every listed tag. With `any`, one of them is enough.
 	TagsJson string `protobuf:"bytes,100,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
 	// A condition that matches once the job has cost at least this many US dollars, including the current iteration.
 	MinCostUsd *float64 `protobuf:"fixed64,101,opt,name=min_cost_usd,json=minCostUsd,proto3,oneof" json:"min_cost_usd,omitempty"`

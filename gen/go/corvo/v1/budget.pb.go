@@ -33,10 +33,11 @@ const (
 // the limit, or until a person approves them. With `reject`, the fetch fails. With `alert_only`, Corvo only emits an
 // event.
 //
-// The per-job limit applies to the total cost of one job. If a heartbeat takes a job over the limit, `hold` holds the
-// job and `reject` cancels it. If an acknowledgement would exceed the limit, `reject` rejects the acknowledgement. If a
-// queue's average cost per acknowledgement exceeds the per-job limit, Corvo treats the queue as if it had reached its
-// daily limit.
+// The per-job limit applies to the total cost of one job. A worker can report cost in a heartbeat, and that cost can
+// take a running job over the limit. The job is then held if `on_exceed` is `hold`, and cancelled if it is `reject`.
+// With `reject`, an acknowledgement whose cost would exceed the limit fails, and the job stays active. Corvo also
+// compares the per-job limit with the average cost that a queue's acknowledgements have reported. While that average is
+// above the limit, `on_exceed` applies to new fetches from the queue, as it does at the daily limit.
 type Budget struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The budget's ID, which starts with `budget_`.
@@ -187,8 +188,9 @@ func (x *Budget) GetReservedUsd() float64 {
 // The parameters of `ListBudgets`.
 type ListBudgetsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -318,9 +320,9 @@ type SetBudgetRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
-	// and names a queue such as `acme::mail`, the budget belongs to the server, and the namespace `acme` cannot change
-	// it.
+	// The namespace that the budget belongs to. The default is the request's namespace. An admin of the `default`
+	// namespace can omit this field and name another namespace's queue, such as `acme::mail`. No namespace owns that
+	// budget, so users of `acme` cannot change it.
 	Namespace string `protobuf:"bytes,112,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Selects the global or tag budget that all namespaces share. Only an admin of the `default` namespace can do this,
 	// and only on a server with one shard.
@@ -496,9 +498,9 @@ type DeleteBudgetRequest struct {
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
-	// and names a queue such as `acme::mail`, the budget belongs to the server, and the namespace `acme` cannot change
-	// it.
+	// The namespace that the budget belongs to. The default is the request's namespace. An admin of the `default`
+	// namespace can omit this field and name another namespace's queue, such as `acme::mail`. No namespace owns that
+	// budget, so users of `acme` cannot change it.
 	Namespace string `protobuf:"bytes,112,opt,name=namespace,proto3" json:"namespace,omitempty"`
 	// Selects the global or tag budget that all namespaces share. Only an admin of the `default` namespace can do this,
 	// and only on a server with one shard.
@@ -826,11 +828,13 @@ type GetUsageSummaryRequest struct {
 	// How far back to look, for example `90m`, `24h` or `7d`. The default is `24h`. Corvo keeps usage by the minute for
 	// 25 hours, by the hour for 35 days, and by the day after that. The start of the period is rounded down accordingly.
 	Period string `protobuf:"bytes,1,opt,name=period,proto3" json:"period,omitempty"`
-	// How to group the usage. The default is `none`. With `hour` or `day`, the groups are UTC hours or days, oldest
-	// first, and their keys are RFC 3339 timestamps. Usage older than 35 days is always grouped by day.
+	// How to group the usage. Use `queue`, `model`, `provider`, `namespace`, `hour`, `day` or the default, `none`. With
+	// `hour` or `day`, the groups are UTC hours or days, oldest first, and their keys are RFC 3339 timestamps. Usage
+	// older than 35 days is always grouped by day.
 	GroupBy string `protobuf:"bytes,2,opt,name=group_by,json=groupBy,proto3" json:"group_by,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -984,8 +988,9 @@ type GetBillingSummaryRequest struct {
 	// How far back to look, for example `90m`, `24h` or `7d`. The default is `24h`. Corvo keeps usage by the minute for
 	// 25 hours, by the hour for 35 days, and by the day after that. The start of the period is rounded down accordingly.
 	Period string `protobuf:"bytes,1,opt,name=period,proto3" json:"period,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

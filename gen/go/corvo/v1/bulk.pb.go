@@ -30,12 +30,12 @@ const (
 type BulkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-	// `reject`. The actions `approve` and `reject` apply to the first hold that each job lists, and skip jobs that were
-	// held again after they were selected or previewed. They never answer a step's question or grant a budget
-	// reservation.
+	// `reject`. A job can be held for several reasons at once, and `approve` and `reject` decide only the first entry in
+	// its `holds`. Both actions skip a job that got a new hold after this request or `PreviewBulk` selected it. They
+	// never answer a step's question or grant a budget reservation.
 	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
-	// The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored. You cannot combine an empty
-	// list with either of those fields.
+	// The IDs of the jobs to act on. If you list any IDs, `token` and `filter` are ignored. A JSON request is rejected if
+	// it has an empty list together with `token` or `filter`.
 	JobIds []string `protobuf:"bytes,2,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
 	// are rejected. To select every job, set `attempt_min` to 0.
@@ -350,8 +350,9 @@ type PreviewBulkRequest struct {
 	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
 	// are rejected. To select every job, set `attempt_min` to 0.
 	Filter *SearchFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -527,8 +528,8 @@ type BulkGroup struct {
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	// The number of jobs in the group.
 	Count int64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
-	// The kind of the first hold that these jobs list. An approval or rejection would apply to that hold. The field is
-	// empty unless the jobs are held.
+	// Why these jobs are held, such as `budget`. If a job has several holds, this is the kind of the first entry in its
+	// `holds`. An approval or rejection would apply to that hold. The field is empty unless the jobs are held.
 	HoldKind string `protobuf:"bytes,4,opt,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	// True if the jobs are suspended until a step finishes.
 	Suspended     bool `protobuf:"varint,5,opt,name=suspended,proto3" json:"suspended,omitempty"`
@@ -606,8 +607,9 @@ type GetBulkTaskRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the background task.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -915,8 +917,9 @@ func (x *BulkTask) GetForce() bool {
 // The parameters of `ListBulkTasks`.
 type ListBulkTasksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1026,8 +1029,9 @@ type ListBulkItemsRequest struct {
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The `cursor` from the previous response, to get the next page. Omit it to get the first page.
 	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1168,10 +1172,12 @@ type BulkItemOutcome struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
-	// `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps and has
-	// completed, rolled back, or compensated for a failure or cancellation. Retry such a job individually with
-	// `from_step` or `from_start`.
+	// `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other value says why the job
+	// was skipped. `not_found` means that the job no longer exists, `wrong_state` that its state does not allow the
+	// action or that it changed after it was selected, and `refused` that the action failed with another error.
+	// `needs_from_step` means that you must choose where the job restarts, so retry it individually with `from_step` or
+	// `from_start`. This applies to a job with steps that has completed, has been rolled back, or has run steps to
+	// compensate for a failure or cancellation.
 	Outcome       string `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

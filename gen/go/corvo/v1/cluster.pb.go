@@ -29,8 +29,9 @@ const (
 // The parameters of `GetClusterStatus`.
 type GetClusterStatusRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -115,7 +116,8 @@ type GetClusterStatusResponse struct {
 	AppliedTotal int64 `protobuf:"varint,16,opt,name=applied_total,json=appliedTotal,proto3" json:"applied_total,omitempty"`
 	// The number of requests that this node has rejected because too many writes were waiting.
 	OverloadTotal int64 `protobuf:"varint,17,opt,name=overload_total,json=overloadTotal,proto3" json:"overload_total,omitempty"`
-	// A hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at the same `applied_index`.
+	// A hexadecimal checksum for verifying that the nodes have applied the same changes to their data. Healthy nodes have
+	// the same hash at the same `applied_index`.
 	StateHash string `protobuf:"bytes,18,opt,name=state_hash,json=stateHash,proto3" json:"state_hash,omitempty"`
 	// Details of this node's snapshots.
 	Snapshot *SnapshotInfo `protobuf:"bytes,19,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
@@ -142,16 +144,16 @@ type GetClusterStatusResponse struct {
 	CommitP99Us int64 `protobuf:"varint,28,opt,name=commit_p99_us,json=commitP99Us,proto3" json:"commit_p99_us,omitempty"`
 	// When the most recent backup of any node was completed. It is not set if no backup is known.
 	BackupAt *timestamppb.Timestamp `protobuf:"bytes,29,opt,name=backup_at,json=backupAt,proto3" json:"backup_at,omitempty"`
-	// The version of the job-processing rules that the cluster currently uses. During an upgrade, the level rises 10
-	// minutes after every node supports a higher level, and it never falls. With several shards, this is the lowest level
-	// of any shard.
+	// The cluster's engine level, a version number that determines which of Corvo's features are turned on. During an
+	// upgrade, the level rises 10 minutes after every node supports a higher level, and it never falls. With several
+	// shards, this is the lowest level of any shard.
 	EngineLevel uint32 `protobuf:"varint,30,opt,name=engine_level,json=engineLevel,proto3" json:"engine_level,omitempty"`
 	// What uses the space in this node's data directory, for all shards together. It is returned only if you have access
 	// to all queues in the `default` namespace.
 	DiskUsage *DiskUsage `protobuf:"bytes,31,opt,name=disk_usage,json=diskUsage,proto3" json:"disk_usage,omitempty"`
-	// The retention flags that are in effect. If the nodes have different flags, the values that keep the most jobs
-	// apply. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
-	// queues together.
+	// How long the cluster keeps finished jobs and how much disk space they may use, as set by the server's flags. If the
+	// nodes have different flags, the values that keep the most jobs apply. The durations apply to queues that do not set
+	// their own, and `max_bytes` limits the finished jobs of all queues together.
 	DefaultRetention *Retention `protobuf:"bytes,32,opt,name=default_retention,json=defaultRetention,proto3" json:"default_retention,omitempty"`
 	// The flags that should be equal on all nodes, but are not. They are returned only if you have access to all queues
 	// in the `default` namespace.
@@ -430,8 +432,8 @@ func (x *GetClusterStatusResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// A server flag whose value differs between a cluster's nodes. It can also be a retention flag that has been removed
-// from every node, in which case its last value still applies.
+// A server flag whose value differs between a cluster's nodes. A retention flag is also reported if you have removed it
+// from every node and the cluster still uses its last value.
 type SettingDifference struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the flag without its leading dashes, such as `retention-dead`.
@@ -709,7 +711,7 @@ func (x *LeaderChange) GetGapMs() int64 {
 // as `du` does. The figures for the log, the snapshots, the search index and the reserved space can be 10 seconds old.
 type DiskUsage struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The large payloads, checkpoints and results of unfinished jobs.
+	// The bytes used by the large payloads, checkpoints and results (1 KiB or more) of unfinished jobs.
 	UnfinishedBytes int64 `protobuf:"varint,1,opt,name=unfinished_bytes,json=unfinishedBytes,proto3" json:"unfinished_bytes,omitempty"`
 	// Finished jobs whose retention has not expired.
 	FinishedBytes int64 `protobuf:"varint,2,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
@@ -717,7 +719,8 @@ type DiskUsage struct {
 	ReclaimableBytes int64 `protobuf:"varint,3,opt,name=reclaimable_bytes,json=reclaimableBytes,proto3" json:"reclaimable_bytes,omitempty"`
 	// The Raft log.
 	LogBytes int64 `protobuf:"varint,4,opt,name=log_bytes,json=logBytes,proto3" json:"log_bytes,omitempty"`
-	// The snapshots, which contain the unfinished jobs without their large values.
+	// The bytes used by snapshots. A snapshot contains the unfinished jobs, without the data that `unfinished_bytes`
+	// counts.
 	SnapshotBytes int64 `protobuf:"varint,5,opt,name=snapshot_bytes,json=snapshotBytes,proto3" json:"snapshot_bytes,omitempty"`
 	// The search index.
 	SearchIndexBytes int64 `protobuf:"varint,6,opt,name=search_index_bytes,json=searchIndexBytes,proto3" json:"search_index_bytes,omitempty"`
@@ -887,7 +890,8 @@ type SqliteMirror struct {
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// True if writes return without waiting for the search index to be updated.
 	Async bool `protobuf:"varint,2,opt,name=async,proto3" json:"async,omitempty"`
-	// The number of log entries that have been sent to the search index.
+	// The total number of Raft log entries sent to the search index, including those that it has already processed. For
+	// the backlog, see `lag`.
 	Queued int64 `protobuf:"varint,3,opt,name=queued,proto3" json:"queued,omitempty"`
 	// The number of log entries that the search index has processed.
 	Applied int64 `protobuf:"varint,4,opt,name=applied,proto3" json:"applied,omitempty"`
@@ -1411,8 +1415,8 @@ func (x *DiskForecast) GetCause() string {
 	return ""
 }
 
-// The result of a node's background check of its archive. If damage has destroyed the boundaries
-// between several records, they count as one record.
+// The result of a node's background check of its archive. The counts of records can be too low, because neighbouring
+// records count as one if damage has destroyed the boundaries between them.
 type ArchiveStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of damaged records that the node has not repaired yet, for example because another node is down.
@@ -1427,7 +1431,8 @@ type ArchiveStatus struct {
 	// When the node last finished reading its whole archive. After the node starts, it is not set until the first check
 	// has finished.
 	CheckedAt *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=checked_at,json=checkedAt,proto3" json:"checked_at,omitempty"`
-	// Why a repair or the latest check has not succeeded.
+	// The error that kept the node from repairing damaged records, or from checking its archive for damage. It is empty
+	// if there is no such error.
 	Problem       string `protobuf:"bytes,6,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1512,7 +1517,7 @@ type JoinClusterRequest struct {
 	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
 	// The `host:port` at which the other nodes can reach the joining node's `--raft-bind` address.
 	Addr string `protobuf:"bytes,2,opt,name=addr,proto3" json:"addr,omitempty"`
-	// This field exists only for clients of Corvo 0.3. A node always joins all shards.
+	// Omit this field, which exists only for clients of Corvo 0.3. A node always joins all shards.
 	Shard int32 `protobuf:"varint,3,opt,name=shard,proto3" json:"shard,omitempty"`
 	// The number of shards that the joining node is configured with. The default is 1.
 	ShardCount int32 `protobuf:"varint,4,opt,name=shard_count,json=shardCount,proto3" json:"shard_count,omitempty"`
@@ -1639,10 +1644,11 @@ type JoinClusterResponse struct {
 	ClusterId string `protobuf:"bytes,5,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
 	// The Raft IDs of the nodes that bootstrapped the cluster.
 	Founders []uint64 `protobuf:"varint,6,rep,packed,name=founders,proto3" json:"founders,omitempty"`
-	// The secret that the cluster's nodes use to authenticate each other. It is empty if the request omitted `member`, or
-	// if the nodes get the secret from `--cluster-key`.
+	// The secret that the cluster's nodes use to authenticate each other. The response omits the secret if the nodes get
+	// it from `--cluster-key`, or if the request did not give the joining node's Raft ID in `member`.
 	ClusterKey string `protobuf:"bytes,7,opt,name=cluster_key,json=clusterKey,proto3" json:"cluster_key,omitempty"`
-	// The `host:port` addresses of the other nodes. The list is empty if the request omitted `member`.
+	// The `host:port` addresses of the other nodes. The list is empty if the request did not give the joining node's Raft
+	// ID in `member`.
 	PeerAddresses []string `protobuf:"bytes,8,rep,name=peer_addresses,json=peerAddresses,proto3" json:"peer_addresses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2124,8 +2130,9 @@ func (x *UndrainNodeResponse) GetStatus() string {
 // The parameters of `ListWorkers`.
 type ListWorkersRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

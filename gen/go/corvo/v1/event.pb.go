@@ -40,8 +40,8 @@ const (
 	EventType_EVENT_TYPE_COMPLETED EventType = 3
 	// An attempt failed. A `retrying` or `dead` event follows.
 	EventType_EVENT_TYPE_FAILED EventType = 4
-	// Someone retried a job manually, or a child job resumed because its parent was retried. Such a child keeps its
-	// delay.
+	// Someone retried a job manually, or a child job resumed because its parent was retried. If that child has never
+	// started and its scheduled time is still ahead, it waits until that time.
 	EventType_EVENT_TYPE_RETRIED EventType = 5
 	// A job was cancelled.
 	EventType_EVENT_TYPE_CANCELLED EventType = 6
@@ -94,7 +94,8 @@ const (
 	EventType_EVENT_TYPE_QUEUE_RESUMED EventType = 29
 	// A queue was paused with `DrainQueue`, so that its running jobs can finish.
 	EventType_EVENT_TYPE_QUEUE_DRAINED EventType = 30
-	// A queue's pending and scheduled jobs were deleted. The jobs of started workflows may have been kept.
+	// A queue's pending and scheduled jobs were deleted. Unless the request set `include_workflows`, Corvo kept the jobs
+	// that had recorded a step, and the child jobs that a step had enqueued.
 	EventType_EVENT_TYPE_QUEUE_CLEARED EventType = 31
 	// A queue was deleted together with its jobs.
 	EventType_EVENT_TYPE_QUEUE_DELETED EventType = 32
@@ -245,8 +246,9 @@ type ListEventsRequest struct {
 	JobIds []string `protobuf:"bytes,4,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// Returns only events of these types, such as `completed` or `dead`. By default you get all types.
 	Types []string `protobuf:"bytes,5,rep,name=types,proto3" json:"types,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -26,8 +26,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. REST
-// returns the values in lower case.
+// A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
+// details. REST returns the values in lower case.
 type ExplainReasonCode int32
 
 const (
@@ -57,7 +57,8 @@ const (
 	ExplainReasonCode_EXPLAIN_REASON_CODE_LEASE_WAITS_FOR_WORKER ExplainReasonCode = 10
 	// The job has finished. `name` is its final state.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_FINISHED ExplainReasonCode = 11
-	// No worker has fetched from the job's queue recently. If known, `at` and `workers` describe the last fetch.
+	// No worker has fetched from the job's queue recently. If known, `workers` has the ID of the queue's most recent
+	// worker, and `at` says when a worker was last seen.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_NO_WORKER ExplainReasonCode = 12
 	// The job is waiting for the dependencies listed in `job_ids`. `limit` is the total number of dependencies, and
 	// `current` is the number that have been completed.
@@ -80,18 +81,20 @@ const (
 	// All workers for the job's queue are running as many jobs as they can. `limit` is their total capacity, `current` is
 	// how much of it is in use, and `workers` lists some of them. `ListQueues` omits these details.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WORKERS_BUSY ExplainReasonCode = 21
-	// One of the job's limits is not letting jobs with this key start. `name` is the limit, `key` is the key, and
-	// `detail` is the key's state. `limit` is the capacity and `current` is how much of it is in use. `job_ids` and
-	// `workers` list some of the jobs that are using it, and `until` says when jobs can start again, if known.
+	// A concurrency or rate limit is keeping the job from starting. `name` is the limit's name, and `key` is the job's
+	// key for that limit, such as a customer ID. `detail` is `full`, `rate_limited` or `paused`. `limit` is the capacity
+	// and `current` is how much of it is in use. `job_ids` lists some of the running jobs that use this capacity, and
+	// `workers` lists their workers. `until` says when jobs can start again, if known.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_LIMIT ExplainReasonCode = 22
-	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first job,
-	// and `name` is that job's state, or `suspended` if it is waiting for a step.
+	// The job is waiting for an earlier job of its sequence. `key` is the sequence's key, and `job_ids` has the ID of the
+	// job at the front of the sequence. `name` contains the state of that front job, or `suspended` if that job is
+	// waiting for a step.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_SEQUENCE ExplainReasonCode = 23
 	// The job is suspended until a step finishes. `name` is the step, `detail` says what the step is waiting for, `until`
 	// is its deadline, and `job_ids` lists unfinished child jobs.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_WAITS_FOR_STEP ExplainReasonCode = 24
-	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first jobs of
-	// the cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
+	// The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists up to 10 of the
+	// jobs in that cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_DEADLOCK ExplainReasonCode = 25
 	// The job is waiting for the signal given in `key`, but another step, given in `name`, has consumed that signal or is
 	// first in line for it. `at` says when that step consumed the signal.
@@ -205,7 +208,8 @@ type ExplainReason struct {
 	JobIds []string `protobuf:"bytes,4,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// The IDs of up to 10 workers that are involved.
 	Workers []string `protobuf:"bytes,5,rep,name=workers,proto3" json:"workers,omitempty"`
-	// The name of the budget, policy or state that is involved.
+	// A name whose meaning depends on `code`, such as the budget's name for `budget_spent`, or the job's final state for
+	// `finished`.
 	Name string `protobuf:"bytes,6,opt,name=name,proto3" json:"name,omitempty"`
 	// The limit that is involved, such as a queue's concurrency limit.
 	Limit int64 `protobuf:"varint,7,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -219,7 +223,8 @@ type ExplainReason struct {
 	Detail string `protobuf:"bytes,11,opt,name=detail,proto3" json:"detail,omitempty"`
 	// A CLI command that would unblock the job, if there is one.
 	Remedy string `protobuf:"bytes,12,opt,name=remedy,proto3" json:"remedy,omitempty"`
-	// The key of the limit or sequence, the group, the signal, or the paused pattern that is involved.
+	// Depending on `code`, the job's limit key, its sequence key, its group, the signal that it is waiting for, or the
+	// pattern that has paused its queue.
 	Key           string `protobuf:"bytes,13,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -425,8 +430,9 @@ type ExplainJobRequest struct {
 	// The ID of the job.
 	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -37,9 +37,10 @@ const (
 	// request has a delay, that job is also postponed until the delay has passed again, which debounces the requests. The
 	// request's other options are ignored.
 	SequenceMode_SEQUENCE_MODE_REPLACE SequenceMode = 2
-	// The payload must be a JSON array. If the latest job has never been leased, held or moved and has room, the items
-	// are appended to its payload and no job is created. A job becomes due when its delay has passed, or as soon as it is
-	// full. A job is full when it has `size` items, or when the next items would take it beyond 256 KiB.
+	// Collects the items of several requests in one job, so each payload must be a JSON array of items. Corvo appends the
+	// items to the payload of the sequence's latest job. It creates a new job instead if that job is full, or has ever
+	// been leased, held or moved. A job is full when it has `size` items, or when the next items would take it beyond 256
+	// KiB. A full job is due at once, and any other job waits for the delay with which it was enqueued.
 	SequenceMode_SEQUENCE_MODE_COLLECT SequenceMode = 3
 	// The latest job is cancelled, even if it is running, and the new job is appended.
 	SequenceMode_SEQUENCE_MODE_CANCEL SequenceMode = 4
@@ -159,7 +160,8 @@ func (x *Flow) GetSequence() *Sequence {
 	return nil
 }
 
-// Says which key of a limit a job counts against, and how much.
+// A limit that applies to a job, and how many units of it the job uses. A key, such as a customer's ID, lets you apply
+// the limit to each customer separately.
 type LimitUse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the limit.
@@ -309,8 +311,9 @@ func (x *Sequence) GetHoldOnFailure() bool {
 	return false
 }
 
-// Tells a limit what happened during an attempt. The report applies to the key that the job uses, and only if the
-// request that carries it succeeds.
+// A worker's report that corrects an attempt's cost in a rate limit, or pauses further jobs. It affects only the key
+// that the job names for this limit in `flow.limits`, such as one customer's ID. If the request that contains the
+// report fails, the report has no effect.
 type LimitReport struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of one of the job's limits.

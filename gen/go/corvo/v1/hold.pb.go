@@ -57,11 +57,12 @@ const (
 	HoldKind_HOLD_KIND_REJECTED HoldKind = 12
 	// The job was held or rejected when it was exported, and has since been imported.
 	HoldKind_HOLD_KIND_IMPORTED HoldKind = 13
-	// The job was retried or revised in a way that needs a reviewer. There are five cases. The job would repeat work
-	// under an earlier approval. It would replace a child job, although a descendant was held, rejected or moved, or has
-	// not undone its steps. A retry would repeat a step but keep a later step's unfinished child job. A retry would
-	// resume a child job whose work the job may have undone. Or the job would start again with a signal or checkpoint
-	// from before its rollback.
+	// The job was retried or revised in a way that needs a reviewer. There are five cases. In the first case, the job
+	// would repeat work without asking for a new approval. In the second, a new child job could take the place of a
+	// descendant that was held, rejected or moved, or has not undone its steps. In the third, a step would run again
+	// while a later step's unfinished child job continues with the old result. In the fourth, a child job would resume
+	// although its parent may undo work that the child needs. In the fifth, the job would start again after a rollback,
+	// with a signal or checkpoint that the rollback may have made out of date.
 	HoldKind_HOLD_KIND_REPETITION HoldKind = 14
 	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
 	HoldKind_HOLD_KIND_UNDELETED HoldKind = 15
@@ -138,7 +139,7 @@ func (HoldKind) EnumDescriptor() ([]byte, []int) {
 type UndeleteCause int32
 
 const (
-	// The hold is of another kind.
+	// The hold does not come from `corvo undelete`.
 	UndeleteCause_UNDELETE_CAUSE_UNSPECIFIED UndeleteCause = 0
 	// The job may have run after the backup was taken.
 	UndeleteCause_UNDELETE_CAUSE_OUTDATED UndeleteCause = 1
@@ -148,9 +149,11 @@ const (
 	UndeleteCause_UNDELETE_CAUSE_QUEUE_DELETED UndeleteCause = 3
 	// The job's parent no longer waits for it.
 	UndeleteCause_UNDELETE_CAUSE_ORPHANED UndeleteCause = 4
-	// The job ended while its parent was deleted.
+	// The job was interrupted, failed or was cancelled during the time that its parent was deleted. Approve it to run it
+	// again, or reject it to fail its parent's step.
 	UndeleteCause_UNDELETE_CAUSE_STOPPED_CHILD UndeleteCause = 5
-	// A later job may have replaced this one.
+	// A later job of the same sequence or schedule may have taken this job's place. Approve this job if it still has to
+	// run, and otherwise delete it.
 	UndeleteCause_UNDELETE_CAUSE_SUPERSEDED UndeleteCause = 6
 	// The job depends on a job that no longer exists.
 	UndeleteCause_UNDELETE_CAUSE_MISSING_DEPENDENCY UndeleteCause = 7
@@ -211,7 +214,8 @@ func (UndeleteCause) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_hold_proto_rawDescGZIP(), []int{1}
 }
 
-// One reason why a job may not run. A job can have several holds, and runs when all of them have ended.
+// A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and runs
+// when all of them have ended.
 type Hold struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold never changes: if the
@@ -225,11 +229,12 @@ type Hold struct {
 	Step string `protobuf:"bytes,4,opt,name=step,proto3" json:"step,omitempty"`
 	// The name of the approval policy, for the kind `policy`.
 	Policy string `protobuf:"bytes,5,opt,name=policy,proto3" json:"policy,omitempty"`
-	// The amount in US dollars that an approval lets the step reserve, for the kind `reservation`.
+	// How many US dollars the step wants to set aside for its cost. Approving the hold allows this amount. It is set only
+	// if `kind` is `reservation`.
 	AmountUsd float64 `protobuf:"fixed64,6,opt,name=amount_usd,json=amountUsd,proto3" json:"amount_usd,omitempty"`
 	// When the hold began.
 	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
-	// The cause that `reason` describes, for the kind `undeleted`.
+	// Why `corvo undelete` held the job when it restored it. It is set only if `kind` is `undeleted`.
 	UndeleteCause UndeleteCause `protobuf:"varint,8,opt,name=undelete_cause,json=undeleteCause,proto3,enum=corvo.v1.UndeleteCause" json:"undelete_cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

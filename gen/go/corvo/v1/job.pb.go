@@ -303,7 +303,8 @@ type Job struct {
 	ChainId string `protobuf:"bytes,117,opt,name=chain_id,json=chainId,proto3" json:"chain_id,omitempty"`
 	// The job's position in its chain, starting at 0. The `on_exit` job has -1, and the `on_failure` job has -2.
 	ChainStep *int32 `protobuf:"varint,118,opt,name=chain_step,json=chainStep,proto3,oneof" json:"chain_step,omitempty"`
-	// The job's chain and `depends_on` list as one JSON object, if the job has either.
+	// The job's chain and dependencies as one JSON object, if it has either. The object can have the chain's `steps`,
+	// `on_failure` and `on_exit`, and a list of job IDs in `depends_on`.
 	ChainConfigJson string `protobuf:"bytes,119,opt,name=chain_config_json,json=chainConfigJson,proto3" json:"chain_config_json,omitempty"`
 	// The job's dependencies that have not been completed. The job cannot run until this list is empty.
 	WaitingFor []*JobDependency `protobuf:"bytes,115,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
@@ -329,8 +330,8 @@ type Job struct {
 	ParentStep string `protobuf:"bytes,161,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
 	// True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker.
 	Suspended bool `protobuf:"varint,162,opt,name=suspended,proto3" json:"suspended,omitempty"`
-	// The job's holds, newest first, except that a question comes last. A finished job lists the holds that still need a
-	// decision. They apply again if you retry the job.
+	// The job's holds, newest first, except that a question comes last. A finished job keeps the holds that still need a
+	// reviewer's approval, so that they apply again if you retry the job.
 	Holds []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
 	// True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps.
 	Cancelling bool `protobuf:"varint,164,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
@@ -830,8 +831,9 @@ type GetJobRequest struct {
 	// The ID of the job.
 	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -941,8 +943,9 @@ type BulkGetJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The IDs of the jobs to return.
 	JobIds []string `protobuf:"bytes,1,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1069,25 +1072,28 @@ type RetryJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-	// it. The removed steps get new idempotency keys by the same rule as with `from_start`. You need `force` if the retry
-	// keeps work that the removed steps may have undone. By default, a job continues after its completed steps. That
-	// default fails with `WRONG_STATE` if a job with steps has completed, rolled back, or compensated for a failure or
-	// cancellation.
+	// it. The removed steps get new idempotency keys by the same rule as with `from_start`. You need `force` if a removed
+	// step may have undone a step that is kept, for example if the retry removes a refund and keeps the charge. By
+	// default, a job continues after its completed steps. Such a plain retry fails with `WRONG_STATE` if a job with steps
+	// has completed or has finished rolling back. It can also fail if the handler ran further steps after a failure or
+	// cancellation, because those steps may have undone earlier work.
 	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
-	// Runs a finished job again from the beginning, by removing all of its steps. A step gets a new idempotency key if
-	// its function has completed, or if the handler ran further steps after the function failed or was cancelled.
+	// Runs a finished job again from the beginning, by removing all of its steps. A step whose function has completed
+	// gets a new idempotency key, so other services perform its action again. A step whose function failed or was
+	// cancelled gets a new key if the handler went on to further steps afterwards.
 	FromStart bool `protobuf:"varint,121,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
 	// Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and later steps
-	// do not. Without `from_step`, the job continues after its recorded steps even if it has completed, or has
-	// compensated for a failure or cancellation. If the named step called a child job and has not completed, it resumes
-	// that child instead of starting a new child. You need the permission `jobs:approve`, because the records that are
-	// kept can contradict the new result.
+	// do not. If the named step started a child job and has not completed, the same child resumes and no new child
+	// starts. Without `from_step`, the job continues after its recorded steps. It does so even if it has completed, or if
+	// its handler ran further steps after a failure or cancellation. You need the permission `jobs:approve`, because the
+	// steps that are kept may rely on a result that the retry changes.
 	KeepSteps bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	// Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
-	// that work is repeated. For example, a card whose refund failed can be charged again. Without those options, `force`
-	// continues a rollback although some child jobs have not undone their steps. It skips the undos of the steps that
-	// called those children. Set `force` only if nothing is left to undo, or if you have undone it in another way. With
-	// `from_step`, it also confirms that none of the kept steps was undone. You need the permission `jobs:approve`.
+	// that work is repeated. For example, a card whose refund failed can be charged again. Without `from_start` or
+	// `from_step`, `force` continues a rollback that has stopped because child jobs did not undo their steps. The steps
+	// that started those children are not undone either. Set `force` only if nothing is left to undo, or if you have
+	// undone it in another way. If you combine `force` with `from_step`, you must also be sure that none of the steps
+	// that the retry keeps was undone. You need the permission `jobs:approve`.
 	Force bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
 	// Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
 	// `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
@@ -1338,9 +1344,9 @@ func (x *CancelJobRequest) GetForce() bool {
 // The result of `CancelJob`.
 type CancelJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without steps is
-	// cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler has undone
-	// them.
+	// `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
+	// `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
+	// with steps stays unfinished while its handler undoes the work of those steps.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// The ID of the job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
@@ -1540,8 +1546,9 @@ type ApproveJobRequest struct {
 	// the reason in the job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	// The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
-	// has that hold. You must set this field to answer a question or to approve a reservation. Without it, the request
-	// applies to the first of the job's `holds`.
+	// has that hold. This field is required to answer a question that one of the job's steps has asked, or to let a step
+	// reserve more money than is available. It is also required if you identify the job by its key. In other cases, the
+	// default is the first of the job's `holds`.
 	HoldId        string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1618,7 +1625,7 @@ type ApproveJobResponse struct {
 	// The job's new state, which is usually `pending`. It is `scheduled` or `retrying` if the job was delayed before it
 	// was held and is not yet due, and `held` if the job has another hold.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The decision, as the audit log describes it.
+	// The text that the audit log records for this request. It has the decision, and the hold's ID and kind.
 	Decision string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
 	// The ID of the job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
@@ -1690,7 +1697,7 @@ type RejectJobRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Sends the job back to its queue with a fresh set of attempts, instead of moving it to the `dead` state. You must
-	// also provide a new payload, a new checkpoint or a note, and have the permission `jobs:approve`.
+	// also set at least one of `payload`, `checkpoint` and `note`. You need the permission `jobs:approve`.
 	Revise bool `protobuf:"varint,120,opt,name=revise,proto3" json:"revise,omitempty"`
 	// A replacement payload, as JSON. It requires `revise`. If you omit it, the job keeps its payload.
 	PayloadJson string `protobuf:"bytes,121,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
@@ -1701,17 +1708,18 @@ type RejectJobRequest struct {
 	// `revision_note`.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
 	// The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
-	// has that hold. You must set this field to answer a question. Without it, the request
-	// applies to the first of the job's `holds`.
+	// has that hold. This field is required to say no to a question that one of the job's steps has asked. It is also
+	// required if you identify the job by its key. In other cases, the default is the first of the job's `holds`.
 	HoldId string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	// Runs the revised job again from this step, by removing the step's record and the records of all steps that followed
 	// it. It requires `revise`.
 	FromStep string `protobuf:"bytes,126,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
 	// Runs the revised job again from the beginning, by removing all of its steps. It requires `revise`.
 	FromStart bool `protobuf:"varint,127,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
-	// Keeps the recorded steps, although they were computed from the old payload or checkpoint. If you replace the
-	// payload or checkpoint of a job with steps, you must set this field, `from_step` or `from_start`. Whichever you
-	// choose, the job asks its questions again. This field requires `revise`.
+	// Keeps the results of the job's steps when you revise it. Those results were computed before you replaced the
+	// payload or checkpoint. If you replace the payload or checkpoint of a job with steps, you must set this field,
+	// `from_step` or `from_start`. Whichever you choose, any step that has asked a person a question asks it again. This
+	// field requires `revise`.
 	KeepSteps     bool `protobuf:"varint,128,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1830,7 +1838,7 @@ type RejectJobResponse struct {
 	// The job's new state. It is `dead` unless you set `revise`, in which case it is `pending`, or `scheduled` or
 	// `retrying` if the job is not yet due.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
-	// The decision, as the audit log describes it.
+	// The text that the audit log records for this request. It has the decision, and the hold's ID and kind.
 	Decision string `protobuf:"bytes,100,opt,name=decision,proto3" json:"decision,omitempty"`
 	// The ID of the job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`

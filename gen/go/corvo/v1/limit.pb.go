@@ -26,7 +26,8 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Whether a key of a limit lets jobs start. REST returns the values in lower case.
+// Whether a limit currently allows the jobs with a given key, such as a customer ID, to start. REST returns the values
+// in lower case.
 type LimitKeyState int32
 
 const (
@@ -34,7 +35,8 @@ const (
 	LimitKeyState_LIMIT_KEY_STATE_UNSPECIFIED LimitKeyState = 0
 	// Jobs can start.
 	LimitKeyState_LIMIT_KEY_STATE_OPEN LimitKeyState = 1
-	// The key has reached its concurrency limit, or is reserving capacity for a job with a high cost.
+	// The key has reached its concurrency limit, or its remaining capacity is reserved for a waiting job that needs more
+	// than is free.
 	LimitKeyState_LIMIT_KEY_STATE_FULL LimitKeyState = 2
 	// The key has reached its rate limit.
 	LimitKeyState_LIMIT_KEY_STATE_RATE_LIMITED LimitKeyState = 3
@@ -97,17 +99,19 @@ type Limit struct {
 	// The most units that the running jobs of one key can use at once. A job uses one unit unless it sets a cost. The
 	// value 0 means no concurrency limit.
 	Concurrency uint32 `protobuf:"varint,3,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
-	// The units that the jobs of one key can use per period, charged when a job starts. The value 0 means no rate limit.
+	// How many jobs with the same key can start per period. A job that sets a cost counts as that many jobs. The value 0
+	// means no rate limit.
 	Rate uint32 `protobuf:"varint,4,opt,name=rate,proto3" json:"rate,omitempty"`
 	// The period of `rate` in milliseconds.
 	PeriodMs int64 `protobuf:"varint,5,opt,name=period_ms,json=periodMs,proto3" json:"period_ms,omitempty"`
-	// The most units that an idle key can save up and then use at once.
+	// How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`.
 	Burst uint32 `protobuf:"varint,6,opt,name=burst,proto3" json:"burst,omitempty"`
 	// The units that running jobs are using, summed over all keys.
 	UnitsUsed int64 `protobuf:"varint,7,opt,name=units_used,json=unitsUsed,proto3" json:"units_used,omitempty"`
 	// The number of pending jobs that use the limit.
 	Pending int64 `protobuf:"varint,8,opt,name=pending,proto3" json:"pending,omitempty"`
-	// The number of keys that are in use and let jobs start.
+	// The number of keys that are neither paused nor at their concurrency or rate limit. It counts only keys that
+	// `ListLimitKeys` can list, such as those with unfinished jobs.
 	OpenKeys int64 `protobuf:"varint,9,opt,name=open_keys,json=openKeys,proto3" json:"open_keys,omitempty"`
 	// The number of keys that are at their concurrency or rate limit.
 	FullKeys int64 `protobuf:"varint,10,opt,name=full_keys,json=fullKeys,proto3" json:"full_keys,omitempty"`
@@ -261,11 +265,12 @@ type LimitKey struct {
 	// The most units that the running jobs of this key can use at once. A job uses one unit unless it sets a cost. The
 	// value 0 means no concurrency limit.
 	Concurrency uint32 `protobuf:"varint,3,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
-	// The units that the jobs of this key can use per period, charged when a job starts. The value 0 means no rate limit.
+	// How many jobs with this key can start per period. A job that sets a cost counts as that many jobs. The value 0
+	// means no rate limit.
 	Rate uint32 `protobuf:"varint,4,opt,name=rate,proto3" json:"rate,omitempty"`
 	// The period of `rate` in milliseconds.
 	PeriodMs int64 `protobuf:"varint,5,opt,name=period_ms,json=periodMs,proto3" json:"period_ms,omitempty"`
-	// The most units that an idle key can save up and then use at once.
+	// How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`.
 	Burst uint32 `protobuf:"varint,6,opt,name=burst,proto3" json:"burst,omitempty"`
 	// True if the key has its own capacity from `SetLimitKey`.
 	Overridden bool `protobuf:"varint,7,opt,name=overridden,proto3" json:"overridden,omitempty"`
@@ -277,7 +282,7 @@ type LimitKey struct {
 	OpensAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=opens_at,json=opensAt,proto3" json:"opens_at,omitempty"`
 	// Up to 10 of the running jobs that use the key.
 	Holders []*LimitHolder `protobuf:"bytes,11,rep,name=holders,proto3" json:"holders,omitempty"`
-	// The values that were sent to `SetLimitKey`, if the key has its own capacity.
+	// The concurrency and rate settings that you gave this key with `SetLimitKey`, if any.
 	Own           *LimitOverride `protobuf:"bytes,12,opt,name=own,proto3" json:"own,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -397,7 +402,8 @@ func (x *LimitKey) GetOwn() *LimitOverride {
 	return nil
 }
 
-// The values that one key overrides. The key takes all other values from the limit.
+// The concurrency and rate settings that `SetLimitKey` has given to one key of a limit. The key takes all other values
+// from the limit.
 type LimitOverride struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The key's concurrency limit in units, or 0 for no concurrency limit.
@@ -406,7 +412,7 @@ type LimitOverride struct {
 	Rate *uint32 `protobuf:"varint,2,opt,name=rate,proto3,oneof" json:"rate,omitempty"`
 	// The period of `rate` in milliseconds.
 	PeriodMs int64 `protobuf:"varint,3,opt,name=period_ms,json=periodMs,proto3" json:"period_ms,omitempty"`
-	// The most units that the key can save up and then use at once.
+	// How many of the key's jobs can start at once after an idle period. Costs count as they do for `rate`.
 	Burst         uint32 `protobuf:"varint,4,opt,name=burst,proto3" json:"burst,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -470,7 +476,7 @@ func (x *LimitOverride) GetBurst() uint32 {
 	return 0
 }
 
-// A running job that uses a key.
+// A running job that counts against one key of a limit, such as one customer's key.
 type LimitHolder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
@@ -553,12 +559,13 @@ type PutLimitRequest struct {
 	// The most units that the running jobs of one key can use at once. A job uses one unit unless it sets a cost. The
 	// value 0 means no concurrency limit.
 	Concurrency uint32 `protobuf:"varint,3,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
-	// The units that the jobs of one key can use per period, charged when a job starts. The value 0 means no rate limit.
+	// How many jobs with the same key can start per period. A job that sets a cost counts as that many jobs. The value 0
+	// means no rate limit.
 	Rate uint32 `protobuf:"varint,4,opt,name=rate,proto3" json:"rate,omitempty"`
 	// The period of `rate` in milliseconds, up to a day. The default is one second.
 	PeriodMs int64 `protobuf:"varint,5,opt,name=period_ms,json=periodMs,proto3" json:"period_ms,omitempty"`
-	// The most units that an idle key can save up and then use at once. The default is what `rate` allows in 100 ms,
-	// rounded up.
+	// How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`. The
+	// default is what `rate` allows in 100 ms, rounded up.
 	Burst uint32 `protobuf:"varint,6,opt,name=burst,proto3" json:"burst,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -567,8 +574,9 @@ type PutLimitRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Applies the limit to every job in the queues that match these patterns, such as `thumbnails.*`. This includes jobs
-	// that are already waiting or running, and queues that are created later. A job that does not name the limit uses one
-	// unit of the empty key. To create or change a limit with patterns, you also need the permission `queues:configure`.
+	// that are already waiting or running, and queues that are created later. Jobs that do not list the limit in
+	// `flow.limits` all share one key, the empty string, and each has a cost of 1. To create or change a limit with
+	// patterns, you also need the permission `queues:configure`.
 	Patterns      []string `protobuf:"bytes,7,rep,name=patterns,proto3" json:"patterns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -718,8 +726,9 @@ type GetLimitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the limit.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -827,8 +836,9 @@ func (x *GetLimitResponse) GetLogIndex() uint64 {
 // The parameters of `ListLimits`.
 type ListLimitsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1042,8 +1052,8 @@ type SetLimitKeyRequest struct {
 	Rate *uint32 `protobuf:"varint,4,opt,name=rate,proto3,oneof" json:"rate,omitempty"`
 	// The period of `rate` in milliseconds, up to a day.
 	PeriodMs int64 `protobuf:"varint,5,opt,name=period_ms,json=periodMs,proto3" json:"period_ms,omitempty"`
-	// The most units that the key can save up and then use at once. If you set `rate`, the default is what that rate
-	// allows in 100 ms, rounded up.
+	// How many of the key's jobs can start at once after an idle period. Costs count as they do for `rate`. If you set
+	// `rate`, the default is what that rate allows in 100 ms, rounded up.
 	Burst uint32 `protobuf:"varint,6,opt,name=burst,proto3" json:"burst,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -1144,7 +1154,7 @@ func (x *SetLimitKeyRequest) GetValidateOnly() bool {
 // The result of `SetLimitKey`.
 type SetLimitKeyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The key as it is now.
+	// The key's settings, state and usage after the change.
 	Key           *LimitKey `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1275,7 +1285,7 @@ func (x *PauseLimitKeyRequest) GetValidateOnly() bool {
 // The result of `PauseLimitKey`.
 type PauseLimitKeyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The key as it is now.
+	// The key's settings, state and usage after the change.
 	Key           *LimitKey `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1396,7 +1406,7 @@ func (x *ResumeLimitKeyRequest) GetValidateOnly() bool {
 // The result of `ResumeLimitKey`.
 type ResumeLimitKeyResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The key as it is now.
+	// The key's settings, state and usage after the change.
 	Key           *LimitKey `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1448,8 +1458,9 @@ type ListLimitKeysRequest struct {
 	Key *string `protobuf:"bytes,2,opt,name=key,proto3,oneof" json:"key,omitempty"`
 	// The maximum number of keys to return, from 1 to 1,000. The default is 100.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1518,7 +1529,8 @@ type ListLimitKeysResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The keys, starting with the one that has the most pending jobs.
 	Keys []*LimitKey `protobuf:"bytes,1,rep,name=keys,proto3" json:"keys,omitempty"`
-	// True if the limit has so many keys that only some of them were ranked.
+	// True if the limit has more than 10,000 keys. Corvo then examines only 10,000 of them, so the list may miss keys
+	// that have many pending jobs.
 	Sampled bool `protobuf:"varint,2,opt,name=sampled,proto3" json:"sampled,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`

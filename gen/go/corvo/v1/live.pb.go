@@ -104,11 +104,12 @@ type WatchRequest struct {
 	JobIds []string `protobuf:"bytes,2,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
 	// The IDs of up to 20 bulk tasks to watch.
 	BulkIds []string `protobuf:"bytes,3,rep,name=bulk_ids,json=bulkIds,proto3" json:"bulk_ids,omitempty"`
-	// Keeps a running count of the jobs that match this filter, returned as `new_jobs`. To count the jobs that are
-	// missing from a list on screen, set `created_after` to the time when you loaded the list.
+	// Keeps a running count of all jobs that match this filter. The count arrives in the response's `new_jobs` field. To
+	// count only the jobs that are missing from a list on screen, set `created_after` to the time when you loaded the
+	// list.
 	NewJobs *SearchFilter `protobuf:"bytes,4,opt,name=new_jobs,json=newJobs,proto3" json:"new_jobs,omitempty"`
-	// Includes events in the updates. The filters and the starting position work as they do in `WorkerService.Subscribe`,
-	// but each list can have at most 100 entries.
+	// Selects the events to include in the updates. The filters and the starting position work as they do in
+	// `WorkerService.Subscribe`, but each list can have at most 100 entries.
 	Events *SubscribeRequest `protobuf:"bytes,5,opt,name=events,proto3" json:"events,omitempty"`
 	// The `log_index` from the last update that you received or from your last write. The first update is then at least
 	// that recent.
@@ -193,7 +194,8 @@ func (x *WatchRequest) GetAfterIndex() uint64 {
 type WatchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// True if this update starts a complete copy of the state, so you should discard everything that you received before.
-	// It is always true for the first update. A large state continues in the following updates.
+	// It is always true for the first update. If the copy is too large for one update, the rest arrives in the following
+	// updates, in which `whole` is false.
 	Whole bool `protobuf:"varint,1,opt,name=whole,proto3" json:"whole,omitempty"`
 	// The server's current time.
 	Now *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=now,proto3" json:"now,omitempty"`
@@ -219,8 +221,8 @@ type WatchResponse struct {
 	Jobs []*JobSummary `protobuf:"bytes,12,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// The IDs of watched jobs that do not exist or have been deleted.
 	GoneJobIds []string `protobuf:"bytes,13,rep,name=gone_job_ids,json=goneJobIds,proto3" json:"gone_job_ids,omitempty"`
-	// The number of jobs that match the request's `new_jobs` filter, if it has changed. It is updated at most every 2
-	// seconds.
+	// The number of jobs that match the request's `new_jobs` filter. The number is sent only when it changes, and at most
+	// every 2 seconds.
 	NewJobs *int64 `protobuf:"varint,14,opt,name=new_jobs,json=newJobs,proto3,oneof" json:"new_jobs,omitempty"`
 	// The watched bulk tasks that have made progress.
 	BulkTasks []*BulkTask `protobuf:"bytes,15,rep,name=bulk_tasks,json=bulkTasks,proto3" json:"bulk_tasks,omitempty"`
@@ -230,7 +232,8 @@ type WatchResponse struct {
 	Events []*SubscribeEvent `protobuf:"bytes,17,rep,name=events,proto3" json:"events,omitempty"`
 	// The number of older events that were skipped because there were too many to send.
 	EventsLeftOut int64 `protobuf:"varint,18,opt,name=events_left_out,json=eventsLeftOut,proto3" json:"events_left_out,omitempty"`
-	// The held jobs that are new to the inbox or have changed.
+	// The jobs that have entered the inbox or have changed. The inbox is the list of the 500 held jobs that have been
+	// waiting longest for approval.
 	HeldJobs []*JobSummary `protobuf:"bytes,19,rep,name=held_jobs,json=heldJobs,proto3" json:"held_jobs,omitempty"`
 	// The IDs of jobs that have left the inbox.
 	GoneHeldJobIds []string `protobuf:"bytes,20,rep,name=gone_held_job_ids,json=goneHeldJobIds,proto3" json:"gone_held_job_ids,omitempty"`
@@ -711,8 +714,9 @@ type PollRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Selects the data to return, in the same way as a `Watch` request.
 	Watch *WatchRequest `protobuf:"bytes,1,opt,name=watch,proto3" json:"watch,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

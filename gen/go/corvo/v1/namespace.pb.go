@@ -35,10 +35,12 @@ type Namespace struct {
 	CreatedAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=created_at,json=createdAt,proto3" json:"created_at,omitempty"`
 	// The rate limits for each API key in the namespace. If this field is not set, the server's default limits apply.
 	RateLimit *RateLimit `protobuf:"bytes,3,opt,name=rate_limit,json=rateLimit,proto3" json:"rate_limit,omitempty"`
-	// The memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If there are several
-	// namespaces, a namespace cannot enqueue jobs while it uses more memory than the server has free.
+	// The memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If the server has several
+	// namespaces, it rejects this namespace's new jobs while this number exceeds the server's free memory for jobs. One
+	// namespace can therefore fill at most about half of `--max-memory`.
 	MemoryBytes uint64 `protobuf:"varint,4,opt,name=memory_bytes,json=memoryBytes,proto3" json:"memory_bytes,omitempty"`
-	// The number of the shard that stores the namespace, starting at 0. It is not set if the server has only one shard.
+	// The shard that stores the namespace. Shards are numbered from 0. The field is not set if the server has only one
+	// shard.
 	Shard *int32 `protobuf:"varint,5,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	// The name of the node that leads the namespace's shard. It is empty if the server has only one shard, or if the
 	// shard has no leader.
@@ -195,8 +197,9 @@ func (x *RateLimit) GetWriteBurst() float64 {
 // The parameters of `ListNamespaces`.
 type ListNamespacesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -300,7 +303,7 @@ type CreateNamespaceRequest struct {
 	// The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do not start or end with a
 	// dash.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The number of the shard that will store the namespace, starting at 0. The default is the shard with the fewest
+	// The shard that will store the namespace. Shards are numbered from 0. The default is the shard with the fewest
 	// namespaces. A namespace can never change shards, so the request fails if the name is already assigned to a
 	// different shard, for example by an earlier API key or job.
 	Shard *int32 `protobuf:"varint,2,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
@@ -389,7 +392,8 @@ type CreateNamespaceResponse struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// This field is always `created`.
 	Status string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
-	// The number of the shard that stores the namespace, starting at 0. It is not set if the server has only one shard.
+	// The shard that stores the namespace. Shards are numbered from 0. The field is not set if the server has only one
+	// shard.
 	Shard         *int32 `protobuf:"varint,3,opt,name=shard,proto3,oneof" json:"shard,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -563,8 +567,9 @@ type GetNamespaceRateLimitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the namespace.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

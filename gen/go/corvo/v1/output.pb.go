@@ -118,8 +118,8 @@ type OutputEntry struct {
 	DataJson string `protobuf:"bytes,7,opt,name=data_json,json=dataJson,proto3" json:"data_json,omitempty"`
 	// The level of a log line: `debug`, `info`, `warn` or `error`.
 	Level string `protobuf:"bytes,8,opt,name=level,proto3" json:"level,omitempty"`
-	// True for the first `text` or `data` entry of each execution of a step. Discard the text and data that the same
-	// `step` wrote before, because they came from an execution that did not finish.
+	// If true, discard the text and data that the same `step` wrote before, because they came from an execution that did
+	// not finish. It is true for the first `text` or `data` entry of each execution of a step.
 	Reset_ bool `protobuf:"varint,9,opt,name=reset,proto3" json:"reset,omitempty"`
 	// The job's final state, for the kind `end`: `completed`, `dead` or `cancelled`. It is `deleted` if the job was
 	// deleted while you were following it.
@@ -249,9 +249,10 @@ type OutputChunk struct {
 	Offset uint32 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
 	// The entries to append.
 	Entries []*OutputEntry `protobuf:"bytes,4,rep,name=entries,proto3" json:"entries,omitempty"`
-	// A marker for all text and data that the handler has written outside of steps, up to the end of this chunk. Corvo
-	// stores the marker without reading it, and returns it as `output_position` when the job is fetched, so that a replay
-	// can skip that output.
+	// A string of your choice that marks how far the handler's output has come, such as a count of entries. It covers the
+	// text and data written outside of steps, up to the end of this chunk. Corvo returns the string unchanged as
+	// `output_position` when the job is fetched. The worker can then avoid sending the same output twice when the handler
+	// runs again.
 	Position      string `protobuf:"bytes,5,opt,name=position,proto3" json:"position,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -590,12 +591,14 @@ type CreateJobTokenRequest struct {
 	TtlMs int64 `protobuf:"varint,2,opt,name=ttl_ms,json=ttlMs,proto3" json:"ttl_ms,omitempty"`
 	// Lets the token read the job's log lines too. By default it reads only text, data, progress and the job's end.
 	Logs bool `protobuf:"varint,3,opt,name=logs,proto3" json:"logs,omitempty"`
-	// Lets the token read the job's questions too. They are written for reviewers, so they are left out by default.
+	// Lets the token also read the questions that the job's steps ask a person. They are written for reviewers, so they
+	// are left out by default.
 	Questions bool `protobuf:"varint,5,opt,name=questions,proto3" json:"questions,omitempty"`
 	// The names of the signals that the token may send to the job. By default it may send none.
 	Signals []string `protobuf:"bytes,4,rep,name=signals,proto3" json:"signals,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -118,7 +118,9 @@ type Queue struct {
 	Completed int64 `protobuf:"varint,10,opt,name=completed,proto3" json:"completed,omitempty"`
 	// The number of dead jobs that are still stored.
 	Dead int64 `protobuf:"varint,11,opt,name=dead,proto3" json:"dead,omitempty"`
-	// The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes.
+	// The number of jobs in the state `scheduled`. This includes the jobs that are waiting for their scheduled time,
+	// which the `delayed` field counts. It also includes jobs that are waiting for one of their steps, such as a sleep or
+	// a child job.
 	Scheduled int64 `protobuf:"varint,12,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	// The number of jobs that are waiting to be retried.
 	Retrying int64 `protobuf:"varint,13,opt,name=retrying,proto3" json:"retrying,omitempty"`
@@ -141,8 +143,8 @@ type Queue struct {
 	Workers int32 `protobuf:"varint,153,opt,name=workers,proto3" json:"workers,omitempty"`
 	// Why the job at the front of the queue is not starting. It is not set if nothing is blocking the queue.
 	Why *ExplainReason `protobuf:"bytes,154,opt,name=why,proto3" json:"why,omitempty"`
-	// The number of pending jobs at the start of each of the last 30 minutes, oldest first. It is included only if the
-	// request sets `trend`, and in live updates.
+	// The number of pending jobs at the start of each of the last 30 minutes, oldest first. Live updates always include
+	// this field. Other responses include it only if the request sets `trend`.
 	Trend []int64 `protobuf:"varint,155,rep,packed,name=trend,proto3" json:"trend,omitempty"`
 	// The maximum number of unfinished jobs in each group. It is 0, or omitted in REST, if there is no limit.
 	MaxGroupDepth int32 `protobuf:"varint,156,opt,name=max_group_depth,json=maxGroupDepth,proto3" json:"max_group_depth,omitempty"`
@@ -427,8 +429,9 @@ type WaitingStep struct {
 	// The name of the queue.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For example,
-	// `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If a queue has more
-	// than 1,000 patterns, the rest are combined in entries whose `step` is empty.
+	// `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. Corvo lists up to
+	// 1,000 different step patterns per queue. Jobs that wait at any other step are counted in entries whose `step` is
+	// empty.
 	Step string `protobuf:"bytes,2,opt,name=step,proto3" json:"step,omitempty"`
 	// What the step is waiting for.
 	WaitingFor WaitKind `protobuf:"varint,3,opt,name=waiting_for,json=waitingFor,proto3,enum=corvo.v1.WaitKind" json:"waiting_for,omitempty"`
@@ -521,8 +524,9 @@ type ListWaitingStepsRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The maximum number of steps to return, from 1 to 1,000. The default is 100.
 	Limit int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -730,8 +734,9 @@ type ListQueuesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Includes the number of pending jobs for each of the last 30 minutes in the response.
 	Trend bool `protobuf:"varint,100,opt,name=trend,proto3" json:"trend,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	// Lists only the queues that match this pattern, for example `thumbnails.*`.
 	Pattern       string `protobuf:"bytes,101,opt,name=pattern,proto3" json:"pattern,omitempty"`
@@ -852,8 +857,9 @@ type GetQueueRequest struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Includes the number of pending jobs for each of the last 30 minutes in the response.
 	Trend bool `protobuf:"varint,100,opt,name=trend,proto3" json:"trend,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2061,8 +2067,9 @@ type CountQueuesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A pattern of queue names in which `*` matches any text, for example `thumbnails.*`.
 	Pattern string `protobuf:"bytes,1,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -160,8 +160,9 @@ type PutScheduleRequest struct {
 	// in the expression, as in `CRON_TZ=Europe/Madrid 30 2 * * *`.
 	//
 	// When daylight saving time skips a scheduled time, the job runs right after the clocks change. When a scheduled time
-	// occurs twice, the job runs only the first time. Expressions that cover every hour, or that have `*` or a step in
-	// the minute field, run whenever the local time matches.
+	// occurs twice, the job runs only the first time. These two rules do not apply to expressions that cover all 24
+	// hours, or that have `*` or `/` in the minute or seconds field. Such a schedule runs whenever the local time
+	// matches, so it runs at both occurrences of a repeated time.
 	Timezone string `protobuf:"bytes,3,opt,name=timezone,proto3" json:"timezone,omitempty"`
 	// The job to enqueue on each run. It cannot use `scheduled_at`, `delay_ms`, `depends_on` or `request_id`.
 	Job *EnqueueRequest `protobuf:"bytes,4,opt,name=job,proto3" json:"job,omitempty"`
@@ -396,15 +397,16 @@ type DeclareSchedulesRequest struct {
 	// fails if a schedule with one of these names exists outside the set, unless `take_over` can move it into the set.
 	// The individual schedules cannot have `request_id` or `validate_only`.
 	Schedules []*PutScheduleRequest `protobuf:"bytes,2,rep,name=schedules,proto3" json:"schedules,omitempty"`
-	// Makes this version of the set take effect immediately, even if a newer version exists. Use it in a deploy script
-	// that declares the set only once.
+	// Makes this version of the set take effect immediately, even if a newer version exists. Without `force`, you can
+	// return to an older version only by declaring it repeatedly for a minute, as workers do. Set `force` in a deploy
+	// script that sends a single request.
 	Force bool `protobuf:"varint,3,opt,name=force,proto3" json:"force,omitempty"`
 	// Moves existing schedules with the listed names into the set, unless they belong to another set. The set can then
 	// change and delete them, so you also need the permission `schedules:write`.
 	TakeOver bool `protobuf:"varint,4,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`
 	// Allows an empty or absent `schedules`, which deletes all schedules of the set.
 	AllowEmpty bool `protobuf:"varint,5,opt,name=allow_empty,json=allowEmpty,proto3" json:"allow_empty,omitempty"`
-	// A hash that identifies this version of the set. The server sets this field and ignores any value that you send.
+	// Leave this field empty. The server replaces any value with a hash that identifies this version of the schedule set.
 	Version string `protobuf:"bytes,108,opt,name=version,proto3" json:"version,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.
@@ -968,8 +970,9 @@ type ListSchedulesRequest struct {
 	Limit int32 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The `next_page_token` from the previous response, to get the next page. Omit it to get the first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1096,8 +1099,9 @@ type GetScheduleRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the schedule.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1662,8 +1666,9 @@ type NextRunsRequest struct {
 	Timezone string `protobuf:"bytes,3,opt,name=timezone,proto3" json:"timezone,omitempty"`
 	// The number of run times to return, from 1 to 100. The default is 5.
 	Count int32 `protobuf:"varint,4,opt,name=count,proto3" json:"count,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -35,8 +35,8 @@ type SearchFilter struct {
 	// Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
 	// `cancelled`. Unknown states match no jobs.
 	State []string `protobuf:"bytes,2,rep,name=state,proto3" json:"state,omitempty"`
-	// Matches jobs with this priority: `critical`, `high`, `normal`, or a digit from `3` to `9`. Unknown values mean
-	// `normal`.
+	// Matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the
+	// digits `3` to `9`. Unknown values mean `normal`.
 	Priority string `protobuf:"bytes,3,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Matches jobs that have all of these tags with these values. Numbers are compared by value. Use a dot in the name to
 	// match a nested field, as in `customer.id`.
@@ -442,8 +442,8 @@ type SearchJobsRequest struct {
 	// Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
 	// `cancelled`. Unknown states match no jobs.
 	State []string `protobuf:"bytes,2,rep,name=state,proto3" json:"state,omitempty"`
-	// Matches jobs with this priority: `critical`, `high`, `normal`, or a digit from `3` to `9`. Unknown values mean
-	// `normal`.
+	// Matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the
+	// digits `3` to `9`. Unknown values mean `normal`.
 	Priority string `protobuf:"bytes,3,opt,name=priority,proto3" json:"priority,omitempty"`
 	// Matches jobs that have all of these tags with these values. Numbers are compared by value. Use a dot in the name to
 	// match a nested field, as in `customer.id`.
@@ -537,9 +537,9 @@ type SearchJobsRequest struct {
 	// not cause other jobs to be skipped or repeated. An invalid cursor, or one from a search with another `sort` or
 	// `order`, is rejected with `INVALID_VALUE`.
 	Cursor string `protobuf:"bytes,53,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`. By default, it waits up to one second for all
-	// earlier writes.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`. By default, it waits up to one second for all earlier writes.
 	MinIndex uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	// Includes the reason why each job is not running, for the first 200 jobs on the page.
 	Why bool `protobuf:"varint,150,opt,name=why,proto3" json:"why,omitempty"`
@@ -1087,8 +1087,8 @@ type JobSummary struct {
 	// The main reason why the job is not running. It is included only if the request sets `why`, and never for active or
 	// finished jobs.
 	Why *ExplainReason `protobuf:"bytes,106,opt,name=why,proto3" json:"why,omitempty"`
-	// The limits, current iteration and cost of an agent job, except for `iteration_timeout`. This field is not set for
-	// other jobs.
+	// The limits, current iteration and cost of an agent job. The limit `iteration_timeout` is left out. For jobs that
+	// are not agent jobs, `agent` is not set.
 	Agent *AgentState `protobuf:"bytes,107,opt,name=agent,proto3" json:"agent,omitempty"`
 	// The job's limits, group and sequence, if it has any.
 	Flow *Flow `protobuf:"bytes,108,opt,name=flow,proto3" json:"flow,omitempty"`
@@ -1347,8 +1347,9 @@ type SearchFulltextRequest struct {
 	Q string `protobuf:"bytes,1,opt,name=q,proto3" json:"q,omitempty"`
 	// The maximum number of jobs to return, from 1 to 500. The default is 50.
 	Limit string `protobuf:"bytes,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1703,9 +1704,9 @@ type CountJobsRequest struct {
 	Prefix string `protobuf:"bytes,3,opt,name=prefix,proto3" json:"prefix,omitempty"`
 	// The maximum number of values to return for each field, from 1 to 100. The default is 10.
 	Limit int32 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`. By default, it waits up to one second for all
-	// earlier writes.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`. By default, it waits up to one second for all earlier writes.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -29,8 +29,9 @@ const (
 // The parameters of `GetThroughput`.
 type GetThroughputRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -210,8 +211,9 @@ type GetStatsRequest struct {
 	From *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
 	// The end of the period. The default is the current time.
 	To *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -379,9 +381,11 @@ type StatsPoint struct {
 	Retrying int64 `protobuf:"varint,12,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	// The number of scheduled jobs at the start of the interval. It is set only if you request a single queue.
 	Scheduled int64 `protobuf:"varint,13,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
-	// A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket of `bounds_ms`.
+	// A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket. The response's
+	// `bounds_ms` gives the buckets' upper bounds in milliseconds.
 	Wait []int64 `protobuf:"varint,14,rep,packed,name=wait,proto3" json:"wait,omitempty"`
-	// A histogram of how long attempts ran. Each entry is the number of attempts in one bucket of `bounds_ms`.
+	// A histogram of how long attempts ran. Each entry is the number of attempts in one bucket. The response's
+	// `bounds_ms` gives the buckets' upper bounds in milliseconds.
 	Run           []int64 `protobuf:"varint,15,rep,packed,name=run,proto3" json:"run,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -529,8 +533,9 @@ type ListErrorGroupsRequest struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The maximum number of groups to return, from 1 to 1,000. The default is 100.
 	Limit int32 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -804,9 +809,9 @@ type CompareErrorGroupRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the error group.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`. By default, it waits up to one second for all
-	// earlier writes.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`. By default, it waits up to one second for all earlier writes.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -859,7 +864,8 @@ func (x *CompareErrorGroupRequest) GetMinIndex() uint64 {
 // What distinguishes the jobs of an error group from completed jobs.
 type CompareErrorGroupResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Up to 20 values that are more common among the failed jobs, largest difference first.
+	// Up to 20 tag values, payload values or priorities that are more common among failed jobs than among completed jobs,
+	// largest difference first.
 	Facts []*ErrorFact `protobuf:"bytes,1,rep,name=facts,proto3" json:"facts,omitempty"`
 	// The number of failed jobs that were compared.
 	Failed int32 `protobuf:"varint,2,opt,name=failed,proto3" json:"failed,omitempty"`
@@ -929,16 +935,16 @@ func (x *CompareErrorGroupResponse) GetLogIndex() uint64 {
 	return 0
 }
 
-// A field value that is more common among failed jobs than among completed jobs.
+// A tag value, payload value or priority that is more common among failed jobs than among completed jobs.
 type ErrorFact struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The field's name: `tags.KEY`, `payload.PATH` or `priority`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The field's value, as a string.
 	Value string `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
-	// The fraction of the failed jobs that have this value, from 0 to 1.
+	// The fraction of the failed jobs in which the field has this value, from 0 to 1.
 	Failed float64 `protobuf:"fixed64,3,opt,name=failed,proto3" json:"failed,omitempty"`
-	// The fraction of the completed jobs that have this value, from 0 to 1.
+	// The fraction of the completed jobs in which the field has this value, from 0 to 1.
 	Completed     float64 `protobuf:"fixed64,4,opt,name=completed,proto3" json:"completed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -215,7 +215,7 @@ func (WaitTrigger) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_step_proto_rawDescGZIP(), []int{2}
 }
 
-// What a worker has to do after an update.
+// What a worker has to do with a job after it has called `WriteSteps` for that job.
 type StepAction int32
 
 const (
@@ -231,7 +231,7 @@ const (
 	StepAction_STEP_ACTION_DISCARD StepAction = 4
 	// Stop the handler, and report nothing, because the worker no longer has the job.
 	StepAction_STEP_ACTION_LEASE_LOST StepAction = 5
-	// The function's result cannot be stored. Record the step as failed, with the error's message and the reason
+	// Record the step as failed, because its result is too large to store. Use the error's message and the reason
 	// `TOO_LARGE`.
 	StepAction_STEP_ACTION_FAIL_STEP StepAction = 6
 	// Stop the handler, and report nothing. This is not an error: the server has suspended the job, because its children
@@ -301,22 +301,23 @@ type StepRecord struct {
 	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
 	// The function's return value, the signal's value or the child's result. It is empty if there is none.
 	ResultJson string `protobuf:"bytes,4,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
-	// The error message of a failed step. For an open `run` step, this is the error of its latest attempt. For a `wait`
-	// step, it is the reason why the step skipped a signal.
+	// The error message of a failed step. For a step that runs a function and has not finished, this is the error of its
+	// latest attempt. For a `wait` step, it is the reason why the step skipped a signal.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
 	// Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child ended before it had undone its steps),
 	// `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED`,
 	// `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error. A cancelled step has
 	// `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler cancelled the step.
 	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
-	// The highest version among the results that the handler had received when it started this step. This step
-	// follows every completed step whose `finished_version` is between 1 and this value. It also follows every failed
-	// step whose `handled_version` is in that range.
+	// Tells you which other steps came before this step. It is the highest version among the steps whose outcomes the
+	// handler had received when it started this step. A completed step came before this step if its `finished_version` is
+	// between 1 and this value. A failed step came before this step if its `handled_version` is between 1 and this value.
 	AfterVersion uint32 `protobuf:"varint,7,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
-	// The version at which the record was created. The version of a job's steps increases with every change to a record.
-	// Sort by this field to list steps in the order of their creation.
+	// The `version` of the job's steps when this record was created. That version is a counter that increases with every
+	// change to one of the job's step records. Sort by this field to list steps in the order of their creation.
 	CreatedVersion uint32 `protobuf:"varint,8,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"`
-	// The version at which the step finished, or 0 while it is open.
+	// The `version` of the job's steps when this step finished, or 0 if it has not finished. A step that finished later
+	// has a higher number.
 	FinishedVersion uint32 `protobuf:"varint,9,opt,name=finished_version,json=finishedVersion,proto3" json:"finished_version,omitempty"`
 	// When the step started.
 	StartedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
@@ -334,8 +335,8 @@ type StepRecord struct {
 	Deadline *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=deadline,proto3" json:"deadline,omitempty"`
 	// What completed the wait.
 	Trigger WaitTrigger `protobuf:"varint,17,opt,name=trigger,proto3,enum=corvo.v1.WaitTrigger" json:"trigger,omitempty"`
-	// The name of the signal or step that completed the wait. If a step completed the wait, its result is in its own
-	// record.
+	// For a step that waits for signals or other steps, the name of the signal or step that ended the wait. If another
+	// step ended the wait, you find the result in that other step's record.
 	TriggerName string `protobuf:"bytes,18,opt,name=trigger_name,json=triggerName,proto3" json:"trigger_name,omitempty"`
 	// True if a person approved the question.
 	Approved bool `protobuf:"varint,19,opt,name=approved,proto3" json:"approved,omitempty"`
@@ -343,8 +344,9 @@ type StepRecord struct {
 	Actor string `protobuf:"bytes,20,opt,name=actor,proto3" json:"actor,omitempty"`
 	// The note that came with the answer.
 	Note string `protobuf:"bytes,21,opt,name=note,proto3" json:"note,omitempty"`
-	// The ID of the child job that the step enqueued. If the step failed or was cancelled, retrying the job reopens the
-	// step and resumes this child, which keeps its steps and holds. Only `from_step` and `from_start` start a new child.
+	// The ID of the child job that the step enqueued. If the step failed or was cancelled, retrying the parent job
+	// resumes this same child. The child keeps its recorded steps and any holds that it has. Only `from_step` and
+	// `from_start` start a new child.
 	ChildJobId string `protobuf:"bytes,22,opt,name=child_job_id,json=childJobId,proto3" json:"child_job_id,omitempty"`
 	// True if the child keeps running when this job finishes.
 	Detached bool `protobuf:"varint,23,opt,name=detached,proto3" json:"detached,omitempty"`
@@ -352,15 +354,17 @@ type StepRecord struct {
 	Usage *UsageReport `protobuf:"bytes,24,opt,name=usage,proto3" json:"usage,omitempty"`
 	// The amount in US dollars that is currently reserved for the step.
 	ReservedUsd float64 `protobuf:"fixed64,25,opt,name=reserved_usd,json=reservedUsd,proto3" json:"reserved_usd,omitempty"`
-	// True if the cost includes a whole reservation, because the worker did not report the real cost.
+	// True if the worker did not report the real cost, so Corvo charged the whole amount that the step had reserved with
+	// `reserve_usd`.
 	CostEstimated bool `protobuf:"varint,26,opt,name=cost_estimated,json=costEstimated,proto3" json:"cost_estimated,omitempty"`
 	// The ID of the step's question. Pass it to `ApproveJob` or `RejectJob` to answer the question.
 	HoldId string `protobuf:"bytes,27,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
-	// The version at which the handler went on to another step after it had received this step's failure, or 0 if it has
-	// not done so. A plain retry does not run such a step again.
+	// Set once the handler has caught this step's failure and gone on to another step, and 0 until then. The value is the
+	// `version` of the job's steps at that moment. A plain retry does not run such a step again.
 	HandledVersion uint32 `protobuf:"varint,30,opt,name=handled_version,json=handledVersion,proto3" json:"handled_version,omitempty"`
-	// The highest version among the results that the handler had received when it got this step's failure. It is set
-	// together with `handled_version`, so that a replay gets the failure at the same point.
+	// Records which other results the handler had already received when it got this step's failure. It is the highest
+	// version among them, counted in the same way as for `after_version`. It is set once the handler goes on to another
+	// step. When the handler runs again, the worker uses this value to deliver results and failures in the same order.
 	ReceivedVersion uint32 `protobuf:"varint,31,opt,name=received_version,json=receivedVersion,proto3" json:"received_version,omitempty"`
 	// Identifies the child job's queue and payload, so that a replay can detect a change to either.
 	Fingerprint string `protobuf:"bytes,32,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
@@ -368,33 +372,39 @@ type StepRecord struct {
 	Failures uint32 `protobuf:"varint,33,opt,name=failures,proto3" json:"failures,omitempty"`
 	// The maximum number of attempts for the step's function, or 0 if the job's maximum applies.
 	MaxAttempts uint32 `protobuf:"varint,34,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// True if the function started during a replay, which usually means that newer code has added the step.
+	// True if this step started while the handler was still replaying steps that were recorded earlier. This usually
+	// means that newer code has inserted the step before them.
 	Inserted bool `protobuf:"varint,35,opt,name=inserted,proto3" json:"inserted,omitempty"`
 	// How many signals the wait has skipped because they did not fit the type that the handler expects.
 	SkippedSignals uint32 `protobuf:"varint,36,opt,name=skipped_signals,json=skippedSignals,proto3" json:"skipped_signals,omitempty"`
-	// True if only a forced cancellation of the job stops this function or child.
+	// True if this step keeps running when its job is cancelled, unless the cancellation uses `force`.
 	Uncancellable bool `protobuf:"varint,37,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
-	// True if the step's child job has finished without completing a step that may have been meant to undo earlier work.
+	// True if some of the child job's work may not have been undone. The child ended without completing a step that may
+	// have been an undo, such as a refund.
 	ChildUndoUnfinished bool `protobuf:"varint,38,opt,name=child_undo_unfinished,json=childUndoUnfinished,proto3" json:"child_undo_unfinished,omitempty"`
-	// The step's idempotency key if the step has an undo, which runs if the job fails permanently or is cancelled.
+	// The step's idempotency key, which is passed to the step's undo. It is empty if the step has no undo. An undo is a
+	// function that reverses the step if the job fails permanently or is cancelled.
 	UndoKey string `protobuf:"bytes,39,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
-	// The version at which `undo_key` was set.
+	// The `version` of the job's steps when `undo_key` was set. That version counts the changes to the job's step
+	// records.
 	UndoVersion uint32 `protobuf:"varint,40,opt,name=undo_version,json=undoVersion,proto3" json:"undo_version,omitempty"`
-	// True if the step's child job has ended without undoing its steps. This job's undos do not run until the child has
-	// undone them.
+	// True if the step's child job has ended without undoing its steps. This job cannot undo its own steps until the
+	// child's steps have been undone.
 	BlocksRollback bool `protobuf:"varint,41,opt,name=blocks_rollback,json=blocksRollback,proto3" json:"blocks_rollback,omitempty"`
-	// The version at which `blocks_rollback`, `child_has_undos` or `child_undone` last changed after the step had
-	// finished.
+	// The `version` of the job's steps when Corvo last learned more about the child job's rollback, after this step had
+	// finished. It is updated when `blocks_rollback`, `child_has_undos` or `child_undone` changes.
 	ChildCheckedVersion uint32 `protobuf:"varint,42,opt,name=child_checked_version,json=childCheckedVersion,proto3" json:"child_checked_version,omitempty"`
-	// True if the step's child job, or one of its descendants, has completed steps that have undos. A completed job does
-	// not run its undos, so a rollback stops at this step unless the step has its own undo.
+	// True if the step's child job, or one of its descendants, has completed steps that have undos. A completed child
+	// does not roll back with its parent. The parent's rollback therefore cannot get past this step unless you give the
+	// step an undo.
 	ChildHasUndos bool `protobuf:"varint,43,opt,name=child_has_undos,json=childHasUndos,proto3" json:"child_has_undos,omitempty"`
 	// True if this step had not completed, and the job was imported without the step's child job. `child_job_id` is then
 	// the ID that the child had before the export, and a retry cannot continue that child.
 	ChildNotImported bool `protobuf:"varint,44,opt,name=child_not_imported,json=childNotImported,proto3" json:"child_not_imported,omitempty"`
 	// True if the work of the step's child job has already been undone, so the step's own undo does not run. Either the
-	// child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. In a
-	// rollback, the server records the skipped undo as a completed step `NAME~undo`, which has this field too.
+	// child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. If this job
+	// rolls back, the server records the step's undo as completed without running it. That record is named `NAME~undo`,
+	// and has this field too.
 	ChildUndone   bool `protobuf:"varint,45,opt,name=child_undone,json=childUndone,proto3" json:"child_undone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -732,56 +742,65 @@ func (x *StepRecord) GetChildUndone() bool {
 }
 
 // A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
-// and `skip_signal`, or only `undo_key`.
+// and `skip_signal`. The only exception is a write that just adds `undo_key` to a recorded step.
 type StepWrite struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The step's name, which must be unique within its job. `~rollback` and names that end with `~undo` are reserved.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// The highest version among the results that the handler had received when it started the step. With `handled`, send
-	// the highest version at the time when the handler received the failure. With `skip_signal`, it is the wait's
-	// `finished_version`.
+	// Tells Corvo which steps came before this step. Send the highest version among the steps whose outcomes the handler
+	// had received when it started this step. Use `finished_version` for a completed step and `handled_version` for a
+	// failed step. If you set `handled`, send that number as it was when the handler received this step's failure. If you
+	// set `skip_signal`, send the `finished_version` from this step's own record.
 	AfterVersion uint32 `protobuf:"varint,2,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
-	// Records the outcome of a function, and replaces the step's reservation with its real cost.
+	// Records the result or error of the step's function. If the step has reserved money with `reserve_usd`, its real
+	// cost replaces that amount.
 	Run *StepOutcome `protobuf:"bytes,3,opt,name=run,proto3" json:"run,omitempty"`
 	// Starts a wait.
 	Wait *StepWait `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`
 	// Enqueues a child job.
 	Call *StepCall `protobuf:"bytes,5,opt,name=call,proto3" json:"call,omitempty"`
-	// Reserves this many US dollars in every budget that covers the job, before the step's function runs. The reservation
-	// was granted if the step's record is then open and has `reserved_usd`. If the lease ends before `run` or `settle`
-	// reports the real cost, the whole amount is charged.
+	// Reserves this many US dollars in every budget that covers the job, before the step's function runs. To see whether
+	// you got the money, check that the step's record in the response has the state `open` and a `reserved_usd`. If the
+	// lease ends before `run` or `settle` reports the real cost, the whole amount is charged.
 	ReserveUsd float64 `protobuf:"fixed64,6,opt,name=reserve_usd,json=reserveUsd,proto3" json:"reserve_usd,omitempty"`
-	// Replaces the step's reservation with this usage and leaves the step open. Send it when the function has failed and
-	// will be retried. Without a reservation, only the first report for a step counts under each lease.
+	// Charges this usage without finishing the step, and frees any money that the step has reserved with `reserve_usd`.
+	// Send it when the step's function has failed and will be retried. If the step has no money reserved, only its first
+	// `settle` or retryable failure counts under each lease.
 	Settle *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
-	// Reports that the handler has received this step's failure, and is about to start another step. Wait for the
-	// response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
-	// If the job's children are still being cancelled with it, the failure is not marked as handled, and the result's
-	// `action` is `suspended`.
+	// Set this when the handler has caught this step's failure and is about to start another step. Corvo marks the
+	// failure as handled, so that a plain retry does not run the failed step again. Wait for the response before you
+	// start the next step. If the step in `name` has not failed, the update fails with `STEP_CHANGED`. If the job is
+	// being cancelled and its children have not finished cancelling, the failure is not marked as handled. The result's
+	// `action` is then `suspended`, and you must stop the handler.
 	Handled bool `protobuf:"varint,10,opt,name=handled,proto3" json:"handled,omitempty"`
-	// Reports that the step's function is about to run. Run the function only if the step's record is open after this
-	// update. If the attempt fails or its lease expires before the function's outcome is recorded, that counts as a
-	// failed attempt of the step.
+	// Reports that the step's function is about to run. Run the function only if the step's `state` is `open` after this
+	// update. If the job's attempt fails or its lease expires before you record the function's outcome, the step uses up
+	// one of its own attempts.
 	Begin bool `protobuf:"varint,11,opt,name=begin,proto3" json:"begin,omitempty"`
-	// Cancels the open step with this name, or a function that has no record yet. A cancelled wait consumes no signal,
-	// and the child of a cancelled call is cancelled too unless it is detached. A failure that the handler has not
-	// received is cancelled as well, so that a retry does not run that step again.
+	// Cancels the step in `name` if it has not finished. This also works for a step that runs a function and has not been
+	// recorded yet. A cancelled wait consumes no signal, and the child of a cancelled call is cancelled too unless it is
+	// detached. If the step has failed and the handler has not received the error, the step also becomes `cancelled`, so
+	// that a retry does not run it again.
 	Cancel bool `protobuf:"varint,12,opt,name=cancel,proto3" json:"cancel,omitempty"`
-	// Skips the signal that has completed this wait. The value is the reason for skipping it. The wait then continues
-	// until its original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.
+	// Your reason for discarding the signal that this step has received. If you set it, the step drops the signal and
+	// waits again until its original deadline. If the job has already gone on to another step with that signal, the
+	// update fails with `STEP_CHANGED`.
 	SkipSignal string `protobuf:"bytes,13,opt,name=skip_signal,json=skipSignal,proto3" json:"skip_signal,omitempty"`
 	// The maximum number of attempts for the step's function. By default the job's maximum applies.
 	MaxAttempts uint32 `protobuf:"varint,14,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// True if the function started before the handler had reached the end of its replay. Such a step does not count as
-	// progress, so it does not give the job new attempts.
+	// Set this if the step started while the handler was still replaying recorded steps, for example because newer code
+	// inserted it before them. Finishing a step normally restarts the job's count of attempts, but finishing an inserted
+	// step does not.
 	Inserted bool `protobuf:"varint,15,opt,name=inserted,proto3" json:"inserted,omitempty"`
-	// Lets a function or a call start and finish although its job has been asked to cancel, for example because it is a
-	// refund. A forced cancellation still stops it. Send `begin` for such a function. A wait cannot have this field.
+	// Lets the step start and finish although its job has been asked to cancel. Use it for a step such as a refund. A
+	// forced cancellation still stops the step. If the step runs a function, send this field with `begin` before the
+	// function starts. You cannot combine this field with `wait`.
 	Uncancellable bool `protobuf:"varint,16,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
-	// Declares that the step has an undo. The value is the step's idempotency key, which the undo receives. Send it with
-	// `begin`, `reserve_usd` or `call`, or by itself for a step that was recorded without the key. A step that never
-	// starts has nothing to undo, so its record does not get the key. A step with an undo can have a name of up to 250
-	// bytes, and its child cannot be detached.
+	// The idempotency key that the worker uses for this step. Set it if the step has an undo, which is a function that
+	// reverses the step and receives this key. Send it with `begin`, `reserve_usd` or `call`. To add an undo to a step
+	// that is already recorded, send only `name` and this field. If the step never starts, Corvo does not store
+	// `undo_key`, and the undo does not run. If you set this field, `name` can have at most 250 bytes, and you cannot set
+	// `call.detached`.
 	UndoKey       string `protobuf:"bytes,17,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -934,8 +953,9 @@ type StepOutcome struct {
 	// The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit
 	// this field, or report tokens without a cost, the step's whole reservation is charged.
 	Usage *UsageReport `protobuf:"bytes,4,opt,name=usage,proto3" json:"usage,omitempty"`
-	// True if another attempt could succeed. If the step has attempts left, its record stays open, and you must fail the
-	// job's attempt with the same error. Only the first such report for a step counts under each lease.
+	// True if another attempt could succeed. If the step has attempts left, it stays in the state `open`. You must then
+	// call `Fail` for the job with the same error. Only the step's first retryable failure or `settle` counts under each
+	// lease, unless the step has reserved money again.
 	Retryable bool `protobuf:"varint,5,opt,name=retryable,proto3" json:"retryable,omitempty"`
 	// Why the function failed, if it did not throw the error itself: `TIMED_OUT`, `TOO_LARGE` or `INVALID_JSON`.
 	// `BRANCH_ABANDONED` means that the step never ran, because the handler ended without waiting for its branch.
@@ -1016,12 +1036,14 @@ func (x *StepOutcome) GetErrorReason() string {
 	return ""
 }
 
-// What a step waits for. Whichever happens first completes the step. A sleep has only a timeout or a deadline.
+// What a step waits for: signals, other steps, a person's answer or a deadline. The first of these to arrive completes
+// the step. A sleep has only a timeout or a deadline.
 type StepWait struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The names of the signals that complete the step.
 	Signals []string `protobuf:"bytes,1,rep,name=signals,proto3" json:"signals,omitempty"`
-	// The names of recorded steps of this job. The first of them to finish completes this step.
+	// The names of other steps to wait for, which this job must already have recorded. The first of them to finish
+	// completes this step.
 	Steps []string `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
 	// A question that a person answers with `ApproveJob` or `RejectJob`. You cannot combine it with `signals` or `steps`.
 	// If the step was recorded with another question, the update fails with `STEP_CHANGED`.
@@ -1104,13 +1126,15 @@ func (x *StepWait) GetDeadline() *timestamppb.Timestamp {
 type StepCall struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job to enqueue. A child is always a new job, so it cannot have `unique_key`, `idempotency_key`, `depends_on`,
-	// `chain` or `batch_id`. It gets its parent's priority and group unless it has its own, and its tags are added to its
-	// parent's. Its cost also counts against its ancestors and their budgets.
+	// `chain` or `batch_id`. The child gets its parent's priority and group unless it has its own. It also gets its
+	// parent's tags, in addition to its own. The cost that the child reports also counts towards the cost limits and
+	// budgets of its parent and earlier ancestors.
 	Job *EnqueueRequest `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	// Lets the child keep running when its parent finishes. By default, an unfinished child is then cancelled.
 	Detached bool `protobuf:"varint,2,opt,name=detached,proto3" json:"detached,omitempty"`
-	// Identifies the child's queue and payload. If the step was recorded with another fingerprint, the update fails with
-	// `STEP_CHANGED`. An empty fingerprint matches any fingerprint.
+	// A string that the worker computes from the child's queue and payload, such as a hash, to detect a change to either.
+	// If the step was recorded with another fingerprint, the update fails with `STEP_CHANGED`. An empty fingerprint
+	// matches any fingerprint.
 	Fingerprint   string `protobuf:"bytes,3,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1174,7 +1198,9 @@ type Suspension struct {
 	Steps []string `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
 	// How many of those steps must have finished. The default is 1.
 	Count uint32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+	// 429.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1242,19 +1268,21 @@ type StepUpdate struct {
 	Steps []*StepWrite `protobuf:"bytes,3,rep,name=steps,proto3" json:"steps,omitempty"`
 	// The latest `cursor` that you received for this job. The response has the records that have changed since then.
 	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Gives up the lease after recording the steps, without using up an attempt. The job is `scheduled` until the
-	// condition is met, or `held` while it waits for an answer. If the condition is already met, the job becomes
-	// `pending`.
+	// Gives up the lease after recording the steps, without using up an attempt. The value names the steps that the job
+	// waits for. The job is `scheduled` until enough of them have finished, or `held` while it waits for a person's
+	// answer. If enough have already finished, the job becomes `pending`.
 	Suspend *Suspension `protobuf:"bytes,5,opt,name=suspend,proto3" json:"suspend,omitempty"`
-	// True if the job has running functions whose outcomes are not in this update. A budget then does not hold the job
-	// yet.
+	// True if the job has running functions whose outcomes are not in this update. If an exceeded budget would hold the
+	// job, the result's `action` is then `snooze` instead, so that the work of those functions is not lost.
 	HasRunningSteps bool `protobuf:"varint,6,opt,name=has_running_steps,json=hasRunningSteps,proto3" json:"has_running_steps,omitempty"`
-	// How many more new steps will follow in later updates, if you split a long list of calls over several updates. If
-	// the job has no room for all the steps, this update is rejected, so that no child job starts needlessly.
+	// If you start many child jobs over several updates, the number of steps that the later updates will add. This update
+	// is rejected if the total would exceed the limit on steps per job, so that no child job starts needlessly.
 	FurtherSteps uint32 `protobuf:"varint,7,opt,name=further_steps,json=furtherSteps,proto3" json:"further_steps,omitempty"`
-	// Reports that a branch of the handler called a step this many milliseconds after the worker had begun to suspend the
-	// job. Send it with `suspend`, or by itself afterwards with the same `fence`. Unless `linger_ms` already allows for
-	// such a delay, the server raises `linger_ms` and wakes the job.
+	// Reports that the worker suspended the job too early, because concurrent code in the handler was still about to call
+	// a step. The value is how many milliseconds after the start of the suspension that call came. Send it with
+	// `suspend`, or by itself afterwards with the same `fence`. The server wakes the job so that the step can run, and
+	// raises `linger_ms`, the time that a worker waits before it suspends the job. It does neither if `linger_ms` is
+	// already long enough for the reported delay.
 	LateMs        uint32 `protobuf:"varint,8,opt,name=late_ms,json=lateMs,proto3" json:"late_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1415,19 +1443,24 @@ type StepUpdateResult struct {
 	Steps []*StepRecord `protobuf:"bytes,3,rep,name=steps,proto3" json:"steps,omitempty"`
 	// Pass this value with the job's next update, or to `ListSteps`.
 	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// The version of the job's steps at `cursor`. It increases with every change to a record.
+	// A counter that increases with every change to one of the job's step records. This is its value at the point that
+	// `cursor` marks.
 	Version uint32 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
-	// True if this result does not have all changes. Call `ListSteps` with `cursor` to get the rest.
+	// True if `steps` does not contain all of the step records that have changed. Call `ListSteps` with `cursor` to get
+	// the rest.
 	HasMore bool `protobuf:"varint,6,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
 	// How many more attempts the job has if this attempt fails. The count restarts when a step finishes.
 	AttemptsLeft int32 `protobuf:"varint,7,opt,name=attempts_left,json=attemptsLeft,proto3" json:"attempts_left,omitempty"`
-	// How many milliseconds to wait for the actions `resend` and `snooze`.
+	// If `action` is `resend`, how many milliseconds to wait before you send the update again. If it is `snooze`, how
+	// many milliseconds to delay the job.
 	RetryAfterMs uint32 `protobuf:"varint,8,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	// What the worker has to do. Without an `error`, it is `snooze` if a budget makes the job wait, `lease_lost` if a
-	// budget has stopped the job, and `suspended` if the job has to wait for its children. The outcomes of functions were
-	// recorded in all three cases.
+	// What the worker has to do. Three actions can occur without an `error`, and each means that you must stop the
+	// handler. With `snooze`, a budget makes the job wait, so release it with a delay of `retry_after_ms`. With
+	// `lease_lost`, a budget has held or cancelled the job. With `suspended`, the job is waiting for its children. In all
+	// three cases, the step outcomes that you sent in `run` were recorded.
 	Action StepAction `protobuf:"varint,9,opt,name=action,proto3,enum=corvo.v1.StepAction" json:"action,omitempty"`
-	// True if the job has been asked to cancel. Send `begin` before you run a function.
+	// True if the job has been asked to cancel. From then on, write each step with `begin` before you run its function,
+	// so that Corvo can cancel the step instead.
 	Cancelling bool `protobuf:"varint,10,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
 	// How many milliseconds to wait for slow branches of the handler before you suspend the job. See `late_ms`.
 	LingerMs uint32 `protobuf:"varint,11,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
@@ -1606,8 +1639,9 @@ type ListStepsRequest struct {
 	// Returns only the records that have changed since the response that had this `cursor`. By default you get all
 	// records.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1735,7 +1769,8 @@ type ListStepsResponse struct {
 	Steps []*StepRecord `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
 	// Pass this value in a later request to get only the records that have changed.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// The version of the job's steps at `cursor`. It increases with every change to a record.
+	// A counter that increases with every change to one of the job's step records. This is its value at the point that
+	// `cursor` marks.
 	Version uint32 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
 	// True if there are more records than fit into one response. Repeat the request with `cursor` to get the rest.
 	HasMore bool `protobuf:"varint,4,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
@@ -1744,12 +1779,13 @@ type ListStepsResponse struct {
 	Restarted bool `protobuf:"varint,5,opt,name=restarted,proto3" json:"restarted,omitempty"`
 	// The job's unread signals, oldest first. They are listed only when `has_more` is false.
 	UnreadSignals []*UnreadSignal `protobuf:"bytes,6,rep,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"`
-	// How many times a retry or a revision has made each completed step run again, keyed by step name. This number is the
-	// step's generation. Steps that are not listed have the generation 0. The generation is part of the step's
-	// idempotency key. Only a response that starts from the beginning has this field.
+	// How many times each completed step was made to run again, keyed by step name. That happens when you retry the job,
+	// or when a reviewer sends it back with `RejectJob`. This number is the step's generation. Steps that are not listed
+	// have the generation 0. The generation is part of the step's idempotency key. This field is set only if you sent no
+	// `cursor`, or if `restarted` is true.
 	Generations map[string]uint32 `protobuf:"bytes,7,rep,name=generations,proto3" json:"generations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// For an imported job, the prefix of its steps' idempotency keys, which replaces `JOB_ID/ITERATION`. The keys are
-	// therefore the same as before the export. Only a response that starts from the beginning has this field.
+	// therefore the same as before the export. This field is set only if you sent no `cursor`, or if `restarted` is true.
 	KeyPrefix string `protobuf:"bytes,8,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
@@ -1860,12 +1896,13 @@ type PreviewRetryRequest struct {
 	FromStep string `protobuf:"bytes,2,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
 	// Previews a retry from the beginning.
 	FromStart bool `protobuf:"varint,3,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
-	// Previews a retry that keeps the records of all other steps.
+	// Previews a retry that keeps the results of all steps except the one in `from_step`.
 	KeepSteps bool `protobuf:"varint,4,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
 	// Previews a retry that goes ahead although some of the job's work may not have been undone.
 	Force bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1953,8 +1990,9 @@ type PreviewedStep struct {
 	// The step's state before the retry.
 	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
 	// True if the step's function gets a new idempotency key, so that other services perform its action a second time.
-	// This happens if the function has completed, or if the handler ran further steps after the function failed or was
-	// cancelled. For a call, it is true if a new child starts, and false if the call continues its child.
+	// The retry gives a new key to a completed function that runs again. It can also give one to a failed or cancelled
+	// function, if the handler went on to further steps afterwards. For a step that started a child job, this field is
+	// true if the retry starts a new child, and false if the same child resumes.
 	NewKey        bool `protobuf:"varint,4,opt,name=new_key,json=newKey,proto3" json:"new_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2023,7 +2061,7 @@ type PreviewRetryResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The steps that run again or continue when the handler reaches them.
 	RepeatedSteps []*PreviewedStep `protobuf:"bytes,1,rep,name=repeated_steps,json=repeatedSteps,proto3" json:"repeated_steps,omitempty"`
-	// The steps that return their recorded result or error.
+	// The steps that the retry does not run again. The handler gets their recorded result or error instead.
 	KeptSteps []*PreviewedStep `protobuf:"bytes,2,rep,name=kept_steps,json=keptSteps,proto3" json:"kept_steps,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
@@ -2088,7 +2126,7 @@ type SignalJobRequest struct {
 	// The ID of the job.
 	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// The queue of the job that holds `unique_key`.
+	// The job's queue. Set it together with `unique_key` if you do not send `job_id`.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The unique key with which the job was enqueued.
 	UniqueKey string `protobuf:"bytes,3,opt,name=unique_key,json=uniqueKey,proto3" json:"unique_key,omitempty"`
@@ -2096,7 +2134,8 @@ type SignalJobRequest struct {
 	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
 	// The value that the waiting step receives, as JSON. It has the same size limit as a payload. The default is `true`.
 	ValueJson string `protobuf:"bytes,5,opt,name=value_json,json=valueJson,proto3" json:"value_json,omitempty"`
-	// Applies a job token's lower limits on unread signals. The server sets this field if the caller has a job token.
+	// The server sets this field if the caller uses a token from `CreateJobToken`. Such a caller may leave fewer unread
+	// signals on a job than other callers may.
 	FromToken bool `protobuf:"varint,6,opt,name=from_token,json=fromToken,proto3" json:"from_token,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original response and the request is not executed again.

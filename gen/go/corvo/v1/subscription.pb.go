@@ -41,7 +41,7 @@ type Subscription struct {
 	// subscribers in each group take turns. With `hash`, a single subscriber is notified, and Corvo picks a different one
 	// each minute.
 	Mode string `protobuf:"bytes,5,opt,name=mode,proto3" json:"mode,omitempty"`
-	// The name of the group that the subscription belongs to. It applies only in the `group` mode.
+	// The name of a group of subscriptions that take turns receiving notifications. It applies only in the `group` mode.
 	Group string `protobuf:"bytes,6,opt,name=group,proto3" json:"group,omitempty"`
 	// The minimum time between two notifications, in seconds.
 	MinIntervalSeconds int32 `protobuf:"varint,7,opt,name=min_interval_seconds,json=minIntervalSeconds,proto3" json:"min_interval_seconds,omitempty"`
@@ -237,8 +237,9 @@ type ListSubscriptionsRequest struct {
 	Limit int32 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
 	// The `cursor` from the previous response, to get the next page. Omit it to get the first page.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -377,8 +378,9 @@ type CreateSubscriptionRequest struct {
 	// The minimum time between two notifications, in seconds. The default is 5. A notification that would come sooner is
 	// postponed, and is sent only if the queue still has pending jobs.
 	MinIntervalSeconds int32 `protobuf:"varint,5,opt,name=min_interval_seconds,json=minIntervalSeconds,proto3" json:"min_interval_seconds,omitempty"`
-	// How many seconds from now the subscription should expire. The default is 300. If your credentials expire sooner,
-	// the subscription expires with them, but not before 300 seconds have passed.
+	// How many seconds from now the subscription should expire. The default is 300. If you ask for more than 300 seconds
+	// and your credentials expire before that time, the subscription expires with them. Even then, it lasts at least 300
+	// seconds.
 	TtlSeconds int32 `protobuf:"varint,6,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
 	// A secret that Corvo uses to sign the notifications, in the same way as webhook deliveries. Without a secret,
 	// notifications are not signed.
@@ -536,8 +538,9 @@ type RenewSubscriptionRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the subscription.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// How many seconds from now the subscription should expire. The default is 300. If your credentials expire sooner,
-	// the subscription expires with them, but not before 300 seconds have passed.
+	// How many seconds from now the subscription should expire. The default is 300. If you ask for more than 300 seconds
+	// and your credentials expire before that time, the subscription expires with them. Even then, it lasts at least 300
+	// seconds.
 	TtlSeconds int32 `protobuf:"varint,2,opt,name=ttl_seconds,json=ttlSeconds,proto3" json:"ttl_seconds,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.

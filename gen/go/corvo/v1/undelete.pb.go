@@ -103,8 +103,9 @@ type FindMissingJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The jobs to look for.
 	Jobs []*BackedUpJob `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -157,7 +158,8 @@ func (x *FindMissingJobsRequest) GetMinIndex() uint64 {
 // The result of `FindMissingJobs`.
 type FindMissingJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The positions in `jobs`, counted from 0, of the jobs that the server no longer has, except for those in `expired`.
+	// The jobs that the server no longer has, as zero-based positions in the request's `jobs` list. Jobs that are past
+	// their queue's retention are listed in `expired` instead.
 	Missing []uint32 `protobuf:"varint,1,rep,packed,name=missing,proto3" json:"missing,omitempty"`
 	// The positions of the missing jobs that finished longer ago than their queue's retention.
 	Expired []uint32 `protobuf:"varint,2,rep,packed,name=expired,proto3" json:"expired,omitempty"`
@@ -248,12 +250,14 @@ func (x *FindMissingJobsResponse) GetLogIndex() uint64 {
 // The parameters of `UndeleteJobs`.
 type UndeleteJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The copies that `corvo undelete` has made from a backup. Their format is internal, and belongs to one version of
-	// Corvo.
+	// The jobs to restore, each as an encoded copy that `corvo undelete` has made from a backup. The format is internal,
+	// and belongs to one version of Corvo.
 	Copies [][]byte `protobuf:"bytes,1,rep,name=copies,proto3" json:"copies,omitempty"`
-	// The log index up to which you know that these jobs have stayed deleted. If another request has brought jobs back to
-	// the namespace since then, this request fails with `WRONG_STATE`, because those jobs may have run. If you omit the
-	// field, the copies count as outdated, and unfinished jobs come back held.
+	// The position in the replicated log up to which the backup shows that these jobs stayed deleted. After the first
+	// request, send the `known_index` from the previous response. If another request has brought jobs back to the
+	// namespace since that position, this request fails with `WRONG_STATE`, because those jobs may have run. If you omit
+	// the field, Corvo assumes that the jobs may have run since the backup was taken, so it restores unfinished jobs as
+	// held.
 	KnownIndex uint64 `protobuf:"varint,2,opt,name=known_index,json=knownIndex,proto3" json:"known_index,omitempty"`
 	// A unique ID that makes the request safe to retry.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
@@ -321,12 +325,12 @@ func (x *UndeleteJobsRequest) GetValidateOnly() bool {
 	return false
 }
 
-// The outcome for one job copy.
+// The result of trying to restore one deleted job.
 type UndeletedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's ID.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// The state in which the job has come back. It is empty if the copy was skipped.
+	// The state in which the job has come back. It is empty if the job was not restored, in which case `notes` says why.
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	// Why the job was skipped or held, and anything else that differs from before its deletion.
 	Notes         []string `protobuf:"bytes,3,rep,name=notes,proto3" json:"notes,omitempty"`
@@ -388,12 +392,15 @@ func (x *UndeletedJob) GetNotes() []string {
 // The result of `UndeleteJobs`.
 type UndeleteJobsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// How many of the copies the server has handled. Send the remaining copies again.
+	// How many entries of the request's `copies` the server has restored or skipped, counted from the start of the list.
+	// Send the remaining entries in another request.
 	Handled uint32 `protobuf:"varint,1,opt,name=handled,proto3" json:"handled,omitempty"`
-	// The outcomes of the handled copies. The list also has the new outcomes of jobs that were undeleted earlier and held
-	// until one of these copies came back.
+	// What happened to each job that the server restored or skipped. A job that was restored earlier may have been held
+	// because one of this request's jobs was missing. If this request ends that hold, the list also reports that job's
+	// new state.
 	Jobs []*UndeletedJob `protobuf:"bytes,2,rep,name=jobs,proto3" json:"jobs,omitempty"`
-	// The value of `known_index` for your next request. It is 0 if this request omitted `known_index`.
+	// The log position to send as `known_index` in your next request. If you omitted that field from this request, you
+	// get 0, which has the same effect as omitting it again.
 	KnownIndex    uint64 `protobuf:"varint,3,opt,name=known_index,json=knownIndex,proto3" json:"known_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -213,8 +213,9 @@ func (x *Webhook) GetNamespace() string {
 // The parameters of `ListWebhooks`.
 type ListWebhooksRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -670,8 +671,9 @@ type ListWebhookDeliveriesRequest struct {
 	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
 	// The maximum number of deliveries to return, from 1 to 1,000. The default is 100.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-	// waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+	// with `BEHIND`.
 	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -747,7 +749,8 @@ type WebhookDelivery struct {
 	Type string `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
 	// The ID of the job that the event is about. It is empty if the event is not about a single job.
 	JobId string `protobuf:"bytes,4,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// The queue that the event is about, as it is named in the delivery.
+	// The queue that the event is about. As in the request that the webhook receives, the name has no prefix for the
+	// webhook's own namespace.
 	Queue string `protobuf:"bytes,5,opt,name=queue,proto3" json:"queue,omitempty"`
 	// When the event happened.
 	At *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=at,proto3" json:"at,omitempty"`
@@ -1181,7 +1184,8 @@ func (x *TestWebhookResponse) GetEventId() string {
 // The parameters of `RevealCallbackSecret`.
 type RevealCallbackSecretRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The secret to store if the namespace has none yet. The server sets this field and ignores any value that you send.
+	// Leave this field empty. The server replaces any value with a new secret, which becomes the callback secret if the
+	// namespace has none yet.
 	InitialSecret string `protobuf:"bytes,1,opt,name=initial_secret,json=initialSecret,proto3" json:"initial_secret,omitempty"`
 	// This field has no effect, because the request is always safe to retry.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`

@@ -96,7 +96,7 @@ func (EnqueueOutcome) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{0}
 }
 
-// What happened to one acknowledgement in a batch or a frame.
+// What happened to one acknowledgement in an `AckBatch` request or a `StreamLifecycle` message.
 type AckOutcome int32
 
 const (
@@ -106,17 +106,19 @@ const (
 	AckOutcome_ACK_OUTCOME_ACKED AckOutcome = 1
 	// The job does not exist.
 	AckOutcome_ACK_OUTCOME_NOT_FOUND AckOutcome = 2
-	// The job is no longer active. It was already completed or cancelled, or its lease expired.
+	// The acknowledgement had no effect, because the job is no longer running. The job was already completed or
+	// cancelled, or its lease expired.
 	AckOutcome_ACK_OUTCOME_NOT_ACTIVE AckOutcome = 3
 	// The job is now leased to another worker, so the acknowledgement was rejected.
 	AckOutcome_ACK_OUTCOME_STALE_FENCE AckOutcome = 4
-	// The acknowledgement was invalid. In a frame, the response's `ack_errors` field gives the reason.
+	// The acknowledgement was invalid. With `StreamLifecycle`, the response's `ack_errors` field gives the reason.
 	AckOutcome_ACK_OUTCOME_REFUSED AckOutcome = 5
 	// The agent job finished an iteration and is back in its queue for the next iteration.
 	AckOutcome_ACK_OUTCOME_CONTINUED AckOutcome = 6
 	// The agent job was held for approval, because the worker asked for it or because of a limit or an approval policy.
 	AckOutcome_ACK_OUTCOME_HELD AckOutcome = 7
-	// The reported usage would exceed a budget that is set to `reject`. The job is still active.
+	// The reported usage would exceed a budget that is set to `reject`. The acknowledgement was rejected, and the worker
+	// still has the job's lease.
 	AckOutcome_ACK_OUTCOME_BUDGET_EXCEEDED AckOutcome = 8
 )
 
@@ -328,17 +330,18 @@ func (x *AgentState) GetTotalCostUsd() float64 {
 // A sequence of jobs that run one after another. Corvo enqueues each step when the previous step has been completed.
 type Chain struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The steps of the chain, in order. The first step stands for the job that you enqueue with the chain. It must name
-	// that job's queue, and takes that job's payload and options.
+	// The steps of the chain, in order. The first step is the job that you are enqueuing, so give it the same queue as
+	// the enqueue request. It takes its payload and options from that request.
 	Steps []*ChainStep `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
-	// A job to enqueue if a step moves to the `dead` state because it ran out of attempts, was rejected or expired. This
-	// job is enqueued at most once.
+	// A job to enqueue if the job of one of the `steps` becomes `dead`. That happens when a job runs out of attempts, is
+	// rejected, or expires. The `on_failure` job is enqueued at most once.
 	OnFailure *ChainStep `protobuf:"bytes,2,opt,name=on_failure,json=onFailure,proto3" json:"on_failure,omitempty"`
 	// A job to enqueue after the last step has been completed, or after a step has exited the chain early. This job is
 	// enqueued at most once.
 	OnExit *ChainStep `protobuf:"bytes,3,opt,name=on_exit,json=onExit,proto3" json:"on_exit,omitempty"`
-	// The server sets this field if the chain was sent as `chain_config`, in which case the job keeps its own `chain_id`
-	// and `chain_step`. Do not set it yourself.
+	// True if the enqueue request gave the chain as JSON in `chain_config` instead of in `chain`. Corvo then uses the
+	// request's `chain_id` and `chain_step` instead of ignoring them. The server sets this field, so do not set it
+	// yourself.
 	Raw           bool `protobuf:"varint,10,opt,name=raw,proto3" json:"raw,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -409,8 +412,8 @@ type ChainStep struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The payload of the step's job, as a JSON object. Corvo adds `previous_job_id` and `previous_result` to it, or
 	// `failed_job_id`, `failed_step` and `error` for an `on_failure` job. Your own fields take precedence over the added
-	// fields. If the value is not an object, the job gets it in the field `payload`, and REST reports that in the header
-	// `Corvo-Warning`. The SDKs reject such a value.
+	// fields. Corvo wraps a value that is not an object, so that `5` becomes `{"payload": 5}`. The REST API warns about
+	// this wrapping in the `Corvo-Warning` header. The SDKs reject a value that is not an object.
 	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// Options for the step's job, such as its priority and retry policy. You cannot set them on the first step, which
 	// takes its options from the enqueue request.
@@ -687,8 +690,9 @@ type EnqueueRequest struct {
 	TagsJson string `protobuf:"bytes,109,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
 	// A unique ID that makes the request safe to retry. If you send the same request with the same ID within an hour, you
 	// get the original response and no second job is created. Reusing the ID for a different request fails with
-	// `REQUEST_ID_REUSED`. The server remembers the newest 1,000,000 IDs and 256 MiB of responses, or less when it is low
-	// on memory. The prefixes `corvo-sdk-` and `corvo-node-` are reserved.
+	// `REQUEST_ID_REUSED`. The server keeps at most 1,000,000 IDs and at most 256 MiB of responses, or less when it is
+	// low on memory. At either limit it forgets old IDs early, and a request with a forgotten ID is executed again. The
+	// prefixes `corvo-sdk-` and `corvo-node-` are reserved.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// The producer's W3C trace context, in the form `00-<trace id>-<parent id>-<flags>`. Workers receive it with the job,
 	// so that they can continue the trace. By default, Corvo uses the request's `traceparent` header.
@@ -702,14 +706,14 @@ type EnqueueRequest struct {
 	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
 	// that contain it.
 	ImportedHold string `protobuf:"bytes,138,opt,name=imported_hold,json=importedHold,proto3" json:"imported_hold,omitempty"`
-	// Links an imported child job to its ancestors and their budgets. Only the server sets this field, and it rejects
-	// requests that contain it.
+	// Internal data from an export, which links an imported child job to its ancestors and their budgets. Only the server
+	// sets this field, and it rejects requests that contain it.
 	ImportedLineage []byte `protobuf:"bytes,139,opt,name=imported_lineage,json=importedLineage,proto3" json:"imported_lineage,omitempty"`
-	// Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
-	// contain it.
+	// Internal data from an export, which contains an imported job's steps and unread signals. Only the server sets this
+	// field, and it rejects requests that contain it.
 	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
-	// If the job is a batch's callback, that batch. Only the server sets this field, and it rejects requests that contain
-	// it.
+	// The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
+	// requests that contain it.
 	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
 	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted. The codeQ API sets this
 	// field.
@@ -750,7 +754,8 @@ type EnqueueRequest struct {
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
 	// During that time, another request with the same key in the same namespace returns this job's ID, regardless of the
-	// request's other fields. If your API key is limited to certain queues, the key applies only within the job's queue.
+	// request's other fields. If your API key is limited to certain queues, the idempotency key applies only within the
+	// job's queue.
 	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
@@ -758,7 +763,7 @@ type EnqueueRequest struct {
 	// Corvo signs the request with the namespace's callback secret, and makes up to 5 attempts. You can find failed
 	// callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
 	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
-	// Records you as the job's creator. Pass the `caller_id` that `WhoAmI` returns. The server rejects any other value,
+	// Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,
 	// so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
 	Creator string `protobuf:"bytes,145,opt,name=creator,proto3" json:"creator,omitempty"`
 	// Records a job that has already finished in another system, for example when you migrate its history. No worker
@@ -767,7 +772,8 @@ type EnqueueRequest struct {
 	Ending *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
 	// Treats jobs in `depends_on` that do not exist as completed. Use this option if a dependency may already have been
 	// deleted or removed by retention. A dependency that is deleted later, while this job is waiting, still blocks the
-	// job. The option has no effect for API keys that are limited to certain queues, which get `NOT_FOUND`.
+	// job. If your API key is limited to certain queues, this option has no effect, and a missing dependency fails with
+	// `NOT_FOUND`.
 	IgnoreMissingDependencies bool `protobuf:"varint,137,opt,name=ignore_missing_dependencies,json=ignoreMissingDependencies,proto3" json:"ignore_missing_dependencies,omitempty"`
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
@@ -1102,7 +1108,7 @@ func (x *EnqueueRequest) GetTimeLimitMs() int64 {
 	return 0
 }
 
-// The outcome of a job that finished in another system.
+// The outcome of a job that you enqueue as already finished, for example to migrate the history of another job queue.
 type JobEnding struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's final state: `completed`, `dead` or `cancelled`.
@@ -1180,8 +1186,9 @@ type EnqueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the new job. For a duplicate or a merged request, this is the ID of the existing job.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// What happened to the job: `pending` if it is ready to run, `scheduled` if it is delayed, `duplicate` if it already
-	// exists, `merged` if it was merged into the latest job of its sequence, or `ended` if the request set `ending`.
+	// What happened to the job: `pending` if it is ready to run, `scheduled` if it is delayed, or `duplicate` if it
+	// already exists. The status is `merged` if `flow.sequence` put the payload into an existing job instead of creating
+	// a job. It is `ended` if you used `ending` to store a job that has already finished.
 	Status string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
 	// True if no job was created because another job already holds the unique key.
 	UniqueExisting bool `protobuf:"varint,3,opt,name=unique_existing,json=uniqueExisting,proto3" json:"unique_existing,omitempty"`
@@ -1913,13 +1920,14 @@ type FetchResponse struct {
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The longest time in milliseconds that one attempt may run, or 0 for no limit.
 	TimeLimitMs int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
-	// The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
-	// have, call `ListSteps` to get the changes.
+	// A marker that changes whenever the job's steps change, or empty if the job has no steps. If it differs from the
+	// last `cursor` that you got for this job, call `ListSteps` to get the changes.
 	StepsCursor string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
-	// How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
-	// is on its last attempt when `attempt` minus this value reaches `max_retries`.
+	// How many of the job's earlier attempts no longer count towards `max_retries`. The count of attempts restarts when a
+	// step finishes. The job is on its last attempt when `attempt` minus this value reaches `max_retries`.
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
-	// The most recent `position` that was sent with one of the job's output chunks. It is set only if the job has steps.
+	// The `position` that a worker last sent to `AppendOutput` for this job. Use it to skip output that the handler has
+	// already written. It is set only if the job has steps.
 	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
 	// The job's idempotency key, if it has one.
 	IdempotencyKey string `protobuf:"bytes,150,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
@@ -2142,9 +2150,9 @@ type FetchBatchRequest struct {
 	// The maximum number of jobs to fetch. The default is 1. The server returns at most 10,000 jobs, or 512 over REST.
 	Count int32 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
 	// How many of the requested jobs the worker can start immediately. The remaining jobs are prefetched and wait inside
-	// the worker. Corvo never prefetches a job that is on its last attempt, is suspected of crashing workers, or would
-	// have `start_now` set. If you send 0, the request does not wait for jobs. By default, Corvo assumes that the worker
-	// can start all requested jobs.
+	// the worker. Corvo never prefetches a job that is on its last attempt or is suspected of crashing workers. Nor does
+	// it prefetch a job that has limits, a group or a time limit, or whose queue has a rate limit. If you send 0, the
+	// request does not wait for jobs. By default, Corvo assumes that the worker can start all requested jobs.
 	FreeSlots *uint32 `protobuf:"varint,101,opt,name=free_slots,json=freeSlots,proto3,oneof" json:"free_slots,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the same jobs again, except for any whose leases have been lost in the meantime.
@@ -2293,13 +2301,14 @@ type FetchBatchJob struct {
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The longest time in milliseconds that one attempt may run, or 0 for no limit.
 	TimeLimitMs int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
-	// The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
-	// have, call `ListSteps` to get the changes.
+	// A marker that changes whenever the job's steps change, or empty if the job has no steps. If it differs from the
+	// last `cursor` that you got for this job, call `ListSteps` to get the changes.
 	StepsCursor string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
-	// How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
-	// is on its last attempt when `attempt` minus this value reaches `max_retries`.
+	// How many of the job's earlier attempts no longer count towards `max_retries`. The count of attempts restarts when a
+	// step finishes. The job is on its last attempt when `attempt` minus this value reaches `max_retries`.
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
-	// The most recent `position` that was sent with one of the job's output chunks. It is set only if the job has steps.
+	// The `position` that a worker last sent to `AppendOutput` for this job. Use it to skip output that the handler has
+	// already written. It is set only if the job has steps.
 	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
 	// The job's idempotency key, if it has one.
 	IdempotencyKey string `protobuf:"bytes,150,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
@@ -2664,10 +2673,10 @@ type AckRequest struct {
 	Usage *UsageReport `protobuf:"bytes,3,opt,name=usage,proto3" json:"usage,omitempty"`
 	// A new checkpoint for the job, as JSON. If you omit it, the job keeps its current checkpoint.
 	CheckpointJson string `protobuf:"bytes,4,opt,name=checkpoint_json,json=checkpointJson,proto3" json:"checkpoint_json,omitempty"`
-	// What should happen next to the job. `done`, the default, completes the job. `continue` puts the job back in
-	// its queue for another iteration, unless one of its limits or an approval policy holds it. `hold` holds the job
-	// until a person approves it. The value is not case-sensitive, and any job accepts it. `continue` also removes the
-	// job's recorded steps, and keeps its unread signals.
+	// What should happen next to the job: `done`, `continue` or `hold`. `done`, the default, completes the job.
+	// `continue` puts the job back in its queue for another iteration, unless one of its limits or an approval policy
+	// holds it. `hold` holds the job until a person approves it. The value is not case-sensitive, and you can also set it
+	// for a job that is not an agent job. `continue` also removes the job's recorded steps, and keeps its unread signals.
 	AgentStatus string `protobuf:"bytes,5,opt,name=agent_status,json=agentStatus,proto3" json:"agent_status,omitempty"`
 	// Why the agent job needs approval, for the person who reviews it. If a limit or an approval policy holds the job,
 	// this text replaces Corvo's own explanation. Text beyond 4 KiB is truncated.
@@ -2676,8 +2685,8 @@ type AckRequest struct {
 	TraceJson string `protobuf:"bytes,7,opt,name=trace_json,json=traceJson,proto3" json:"trace_json,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-	// running it.
+	// `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+	// fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
 	WorkerId string `protobuf:"bytes,101,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -2699,7 +2708,9 @@ type AckRequest struct {
 	// Links to files that the job produced. Their names and URLs may total 256 KiB. Corvo keeps the links until the job
 	// runs again. You cannot send artifacts when `agent_status` is `continue` or `hold`.
 	Artifacts []*JobArtifact `protobuf:"bytes,150,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+	// 429.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2974,7 +2985,7 @@ func (x *AckResponse) GetIteration() int32 {
 	return 0
 }
 
-// The acknowledgement of one job in a batch or a frame.
+// The acknowledgement of one job in an `AckBatch` request or a `StreamLifecycle` message.
 type AckBatchItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
@@ -2985,8 +2996,8 @@ type AckBatchItem struct {
 	Usage *UsageReport `protobuf:"bytes,3,opt,name=usage,proto3" json:"usage,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-	// running it.
+	// `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+	// fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
 	WorkerId string `protobuf:"bytes,101,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -2994,10 +3005,10 @@ type AckBatchItem struct {
 	Attempt uint32 `protobuf:"varint,102,opt,name=attempt,proto3" json:"attempt,omitempty"`
 	// A new checkpoint for the job, as JSON. If you omit it, the job keeps its current checkpoint.
 	CheckpointJson string `protobuf:"bytes,120,opt,name=checkpoint_json,json=checkpointJson,proto3" json:"checkpoint_json,omitempty"`
-	// What should happen next to the job. `done`, the default, completes the job. `continue` puts the job back in
-	// its queue for another iteration, unless one of its limits or an approval policy holds it. `hold` holds the job
-	// until a person approves it. The value is not case-sensitive, and any job accepts it. `continue` also removes the
-	// job's recorded steps, and keeps its unread signals.
+	// What should happen next to the job: `done`, `continue` or `hold`. `done`, the default, completes the job.
+	// `continue` puts the job back in its queue for another iteration, unless one of its limits or an approval policy
+	// holds it. `hold` holds the job until a person approves it. The value is not case-sensitive, and you can also set it
+	// for a job that is not an agent job. `continue` also removes the job's recorded steps, and keeps its unread signals.
 	AgentStatus string `protobuf:"bytes,121,opt,name=agent_status,json=agentStatus,proto3" json:"agent_status,omitempty"`
 	// Why the agent job needs approval, for the person who reviews it. If a limit or an approval policy holds the job,
 	// this text replaces Corvo's own explanation. Text beyond 4 KiB is truncated.
@@ -3008,7 +3019,9 @@ type AckBatchItem struct {
 	// Links to files that the job produced. Their names and URLs may total 256 KiB. Corvo keeps the links until the job
 	// runs again. You cannot send artifacts when `agent_status` is `continue` or `hold`.
 	Artifacts []*JobArtifact `protobuf:"bytes,150,rep,name=artifacts,proto3" json:"artifacts,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+	// 429.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3254,8 +3267,8 @@ type LifecycleStreamRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A number of your choice that the server copies into its response, so that you can match responses to frames.
 	RequestId uint64 `protobuf:"varint,1,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
-	// Up to 100 queues to fetch from, in order of preference. A frame that fetches needs exactly one of `queues`,
-	// `queue_set` and `queue_set_id`.
+	// Up to 100 queues to fetch from, in order of preference. To fetch jobs, set exactly one of `queues`, `queue_set` and
+	// `queue_set_id`.
 	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
 	// A name that identifies the worker. It appears in the list of workers and on the jobs that the worker runs.
 	WorkerId string `protobuf:"bytes,3,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -3276,21 +3289,23 @@ type LifecycleStreamRequest struct {
 	// How many of the requested jobs the worker can start immediately. The remaining jobs are prefetched and wait inside
 	// the worker. If a frame has both this field and acknowledgements, the server responds without waiting for jobs.
 	FreeSlots *uint32 `protobuf:"varint,101,opt,name=free_slots,json=freeSlots,proto3,oneof" json:"free_slots,omitempty"`
-	// A unique ID that makes the frame safe to resend within an hour, even on another stream. The frame takes effect only
-	// once, and you get the original response, except for jobs whose leases have been lost. Resend the frame unchanged,
-	// including its `request_id`.
+	// A unique ID that makes the frame safe to resend within an hour, even on another stream. If you resend the frame, it
+	// is not executed again, and you get the original response. That response leaves out any fetched jobs whose leases
+	// have since been lost. Resend the frame unchanged, including its `request_id`.
 	RetryId string `protobuf:"bytes,110,opt,name=retry_id,json=retryId,proto3" json:"retry_id,omitempty"`
 	// Cancels the fetch of an earlier frame, identified by its `retry_id`. Send this when a worker shuts down without
-	// reading that frame's response. Any jobs that the fetch has leased go back to their queues without using up an
-	// attempt, and the fetch leases no further jobs.
+	// reading that frame's response. Any jobs that the cancelled fetch has leased go back to their queues without using
+	// up an attempt. If that fetch is still waiting, it gets no jobs.
 	CancelFetch string `protobuf:"bytes,111,opt,name=cancel_fetch,json=cancelFetch,proto3" json:"cancel_fetch,omitempty"`
-	// Waits until the server takes a job away from the worker `worker_id`, for example because the job was cancelled.
-	// Send 0 at first, and then the `lease_revision` of the previous response. The frame must not acknowledge, fetch or
-	// enqueue jobs. It waits for up to `wait_ms`.
+	// The last `lease_revision` that the server sent you, or 0 the first time. If you set this field, the server delays
+	// its response until it takes a job away from the worker `worker_id`, for example because the job was cancelled. If
+	// that does not happen within `wait_ms`, the server responds anyway. The frame must not acknowledge, fetch or enqueue
+	// jobs.
 	WatchLeases *uint64 `protobuf:"varint,112,opt,name=watch_leases,json=watchLeases,proto3,oneof" json:"watch_leases,omitempty"`
-	// The queues and patterns to fetch from, in up to 1 MiB. The response has a `queue_set_id` for later frames.
+	// The queues and patterns to fetch from. This field can be up to 1 MiB in size. The response has a `queue_set_id` for
+	// later frames.
 	QueueSet *QueueSet `protobuf:"bytes,113,opt,name=queue_set,json=queueSet,proto3" json:"queue_set,omitempty"`
-	// Fetches from the queue set of an earlier frame.
+	// The `queue_set_id` from an earlier response. Send it to fetch from the same queues without repeating `queue_set`.
 	QueueSetId    string `protobuf:"bytes,114,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3431,14 +3446,15 @@ func (x *LifecycleStreamRequest) GetQueueSetId() string {
 	return ""
 }
 
-// The queues of a worker that has many queues or uses patterns. The server decides which of them to fetch from.
+// A list of queue names and patterns to fetch jobs from. Use it if a worker has many queues or needs patterns. The
+// server decides which of the queues each job comes from.
 type QueueSet struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Up to 10,000 queues and patterns, of which 100 can be patterns. If several selectors match a queue, an exact name
 	// wins, and otherwise the longest pattern. Among equally long patterns, the first wins.
 	Selectors []*QueueSelector `protobuf:"bytes,1,rep,name=selectors,proto3" json:"selectors,omitempty"`
-	// Fetches from a queue only when the queues of all earlier selectors are empty. By default, queues share the worker
-	// by weight.
+	// Treats `selectors` as an order of preference. Corvo then fetches from a queue only when all queues that earlier
+	// entries select are empty. By default, queues share the worker by weight.
 	Strict        bool `protobuf:"varint,2,opt,name=strict,proto3" json:"strict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3495,7 +3511,8 @@ type QueueSelector struct {
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// A pattern of queue names in which `*` matches any text.
 	Pattern string `protobuf:"bytes,2,opt,name=pattern,proto3" json:"pattern,omitempty"`
-	// Each selected queue's share of the jobs, up to 1,000. The default is 1.
+	// The relative weight of each selected queue, from 1 to 1,000. The default is 1. A queue with weight 2 gets twice the
+	// share of a queue with weight 1.
 	Weight uint32 `protobuf:"varint,3,opt,name=weight,proto3" json:"weight,omitempty"`
 	// Leaves out the queues to which this selector applies, even if a shorter pattern matches them.
 	Exclude       bool `protobuf:"varint,4,opt,name=exclude,proto3" json:"exclude,omitempty"`
@@ -3561,7 +3578,7 @@ func (x *QueueSelector) GetExclude() bool {
 	return false
 }
 
-// A job to enqueue in a frame. It has the same fields as `EnqueueRequest`.
+// A job to enqueue through `StreamLifecycle`. It has the same fields as `EnqueueRequest`.
 type LifecycleEnqueueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The name of the queue. Corvo creates the queue when you first use it.
@@ -3604,8 +3621,9 @@ type LifecycleEnqueueItem struct {
 	TagsJson string `protobuf:"bytes,109,opt,name=tags_json,json=tagsJson,proto3" json:"tags_json,omitempty"`
 	// A unique ID that makes the request safe to retry. If you send the same request with the same ID within an hour, you
 	// get the original response and no second job is created. Reusing the ID for a different request fails with
-	// `REQUEST_ID_REUSED`. The server remembers the newest 1,000,000 IDs and 256 MiB of responses, or less when it is low
-	// on memory. The prefixes `corvo-sdk-` and `corvo-node-` are reserved.
+	// `REQUEST_ID_REUSED`. The server keeps at most 1,000,000 IDs and at most 256 MiB of responses, or less when it is
+	// low on memory. At either limit it forgets old IDs early, and a request with a forgotten ID is executed again. The
+	// prefixes `corvo-sdk-` and `corvo-node-` are reserved.
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// An initial checkpoint, as JSON. A checkpoint is saved state that a worker receives with the job, so that it can
 	// resume earlier work.
@@ -3630,19 +3648,20 @@ type LifecycleEnqueueItem struct {
 	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
 	// that contain it.
 	ImportedHold string `protobuf:"bytes,138,opt,name=imported_hold,json=importedHold,proto3" json:"imported_hold,omitempty"`
-	// Links an imported child job to its ancestors and their budgets. Only the server sets this field, and it rejects
-	// requests that contain it.
+	// Internal data from an export, which links an imported child job to its ancestors and their budgets. Only the server
+	// sets this field, and it rejects requests that contain it.
 	ImportedLineage []byte `protobuf:"bytes,139,opt,name=imported_lineage,json=importedLineage,proto3" json:"imported_lineage,omitempty"`
-	// Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
-	// contain it.
+	// Internal data from an export, which contains an imported job's steps and unread signals. Only the server sets this
+	// field, and it rejects requests that contain it.
 	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
-	// If the job is a batch's callback, that batch. Only the server sets this field, and it rejects requests that contain
-	// it.
+	// The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
+	// requests that contain it.
 	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
 	// Makes the idempotency key last exactly 24 hours, even if the job is unfinished or deleted. The codeQ API sets this
 	// field.
 	IdempotencyFixed bool `protobuf:"varint,177,opt,name=idempotency_fixed,json=idempotencyFixed,proto3" json:"idempotency_fixed,omitempty"`
-	// Dry runs are not supported in a frame. The server rejects a job that sets this field.
+	// Do not set this field, because `StreamLifecycle` does not support dry runs. The server rejects a job that sets this
+	// field.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Makes this job the first step of a chain. Corvo enqueues each later step when the previous step has been completed.
 	Chain *Chain `protobuf:"bytes,116,opt,name=chain,proto3" json:"chain,omitempty"`
@@ -3666,7 +3685,8 @@ type LifecycleEnqueueItem struct {
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
 	// During that time, another request with the same key in the same namespace returns this job's ID, regardless of the
-	// request's other fields. If your API key is limited to certain queues, the key applies only within the job's queue.
+	// request's other fields. If your API key is limited to certain queues, the idempotency key applies only within the
+	// job's queue.
 	IdempotencyKey string `protobuf:"bytes,131,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// An HTTP or HTTPS URL that receives a POST request when the job is completed, dead or cancelled. Write international
 	// host names in Punycode.
@@ -3674,7 +3694,7 @@ type LifecycleEnqueueItem struct {
 	// Corvo signs the request with the namespace's callback secret, and makes up to 5 attempts. You can find failed
 	// callbacks under the built-in webhook `corvo-callbacks` (`corvo-callbacks-<namespace>` outside `default`).
 	CallbackUrl string `protobuf:"bytes,132,opt,name=callback_url,json=callbackUrl,proto3" json:"callback_url,omitempty"`
-	// Records you as the job's creator. Pass the `caller_id` that `WhoAmI` returns. The server rejects any other value,
+	// Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,
 	// so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
 	Creator string `protobuf:"bytes,145,opt,name=creator,proto3" json:"creator,omitempty"`
 	// Records a job that has already finished in another system, for example when you migrate its history. No worker
@@ -3683,7 +3703,8 @@ type LifecycleEnqueueItem struct {
 	Ending *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
 	// Treats jobs in `depends_on` that do not exist as completed. Use this option if a dependency may already have been
 	// deleted or removed by retention. A dependency that is deleted later, while this job is waiting, still blocks the
-	// job. The option has no effect for API keys that are limited to certain queues, which get `NOT_FOUND`.
+	// job. If your API key is limited to certain queues, this option has no effect, and a missing dependency fails with
+	// `NOT_FOUND`.
 	IgnoreMissingDependencies bool `protobuf:"varint,137,opt,name=ignore_missing_dependencies,json=ignoreMissingDependencies,proto3" json:"ignore_missing_dependencies,omitempty"`
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
@@ -4038,8 +4059,8 @@ type LifecycleStreamResponse struct {
 	Outcomes []AckOutcome `protobuf:"varint,101,rep,packed,name=outcomes,proto3,enum=corvo.v1.AckOutcome" json:"outcomes,omitempty"`
 	// What happened to each enqueued job, in the order of the request.
 	EnqueueOutcomes []EnqueueOutcome `protobuf:"varint,102,rep,packed,name=enqueue_outcomes,json=enqueueOutcomes,proto3,enum=corvo.v1.EnqueueOutcome" json:"enqueue_outcomes,omitempty"`
-	// The reason for each enqueued job whose outcome is `REFUSED`, in the order of the request. Each entry is the error
-	// that `Enqueue` would have returned for that job.
+	// Why jobs in `enqueues` were rejected, with one entry for each `REFUSED` outcome, in the order of the request. Each
+	// entry is the error that `Enqueue` would have returned for that job.
 	EnqueueErrors []*FrameError `protobuf:"bytes,103,rep,name=enqueue_errors,json=enqueueErrors,proto3" json:"enqueue_errors,omitempty"`
 	// The reason for each acknowledgement whose outcome is `REFUSED`, in the order of the request.
 	AckErrors []*FrameError `protobuf:"bytes,104,rep,name=ack_errors,json=ackErrors,proto3" json:"ack_errors,omitempty"`
@@ -4053,8 +4074,9 @@ type LifecycleStreamResponse struct {
 	// The response to `watch_leases`. If it differs from the value that you sent, send a heartbeat now to find out which
 	// jobs to stop.
 	LeaseRevision *uint64 `protobuf:"varint,108,opt,name=lease_revision,json=leaseRevision,proto3,oneof" json:"lease_revision,omitempty"`
-	// The ID of the frame's queue set. It is empty if the server does not know the ID that you sent, for example after a
-	// restart. In that case the rest of the frame was still executed, and your next fetch must contain `queue_set` again.
+	// An ID for the queues that you sent in `queue_set`, which later frames can send instead. If you sent an ID and this
+	// field is empty, the server no longer knows that ID, for example after a restart, and has fetched no jobs. It has
+	// still executed your acknowledgements and enqueues. Send `queue_set` again with your next fetch.
 	QueueSetId    string `protobuf:"bytes,113,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4290,8 +4312,8 @@ type FailRequest struct {
 	Backtrace string `protobuf:"bytes,3,opt,name=backtrace,proto3" json:"backtrace,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-	// running it.
+	// `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+	// fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
 	WorkerId string `protobuf:"bytes,101,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -4308,7 +4330,9 @@ type FailRequest struct {
 	RetryAfterMs *int64 `protobuf:"varint,120,opt,name=retry_after_ms,json=retryAfterMs,proto3,oneof" json:"retry_after_ms,omitempty"`
 	// Moves the job to the `dead` state even if it has attempts left. Use this for errors that a retry cannot fix.
 	Final bool `protobuf:"varint,121,opt,name=final,proto3" json:"final,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+	// 429.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4425,8 +4449,9 @@ func (x *FailRequest) GetLimits() []*LimitReport {
 type FailResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state: `retrying` if it will run again, `dead` if it will not, or `held` if its sequence has the
-	// option `hold_on_failure`. It is `cancelled` if the handler of a job with steps has let its cancellation propagate,
-	// or `scheduled` if that job first has to wait for children that are undoing their steps.
+	// option `hold_on_failure`. A job with steps that was asked to cancel can have two more results if you set `final`.
+	// The status is `cancelled` if the handler ended with the cancellation error. It is `scheduled` if the job or its
+	// children first have to undo their steps.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// When the next attempt is due. It is not set if the job is dead or held.
 	NextAttemptAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=next_attempt_at,json=nextAttemptAt,proto3" json:"next_attempt_at,omitempty"`
@@ -4492,8 +4517,9 @@ type CommitRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// What should happen next to the job. `done`, the default, completes the job, `continue` queues another
-	// iteration, and `hold` holds the job until a person approves it. You cannot combine this field with `keep`.
+	// What should happen next to the job: `done`, `continue` or `hold`. `done`, the default, completes the job,
+	// `continue` queues another iteration, and `hold` holds the job until a person approves it. You cannot combine this
+	// field with `keep`.
 	AgentStatus string `protobuf:"bytes,2,opt,name=agent_status,json=agentStatus,proto3" json:"agent_status,omitempty"`
 	// Keeps the job running on this worker instead of acknowledging it. Corvo saves the checkpoint, records the usage,
 	// enqueues the new jobs, and renews the lease for its original duration.
@@ -4516,8 +4542,8 @@ type CommitRequest struct {
 	Jobs []*EnqueueRequest `protobuf:"bytes,9,rep,name=jobs,proto3" json:"jobs,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-	// running it.
+	// `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+	// fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
 	WorkerId string `protobuf:"bytes,101,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -4529,7 +4555,9 @@ type CommitRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+	// 429.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4674,7 +4702,7 @@ func (x *CommitRequest) GetLimits() []*LimitReport {
 type CommitResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state. It is `completed` by default, `pending` if an agent job continues, or `held` if the job needs
-	// approval. With `keep`, it is `active`, or `cancelled` if the job exceeded its budget.
+	// approval. If the request set `keep`, the state is `active`, or `cancelled` if the job exceeded its budget.
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// The IDs of the new jobs, in the order of the request. For a duplicate, the list has the ID of the existing job that
 	// holds the unique key.
@@ -4773,8 +4801,8 @@ type ReleaseRequest struct {
 	CheckpointJson string `protobuf:"bytes,2,opt,name=checkpoint_json,json=checkpointJson,proto3" json:"checkpoint_json,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-	// running it.
+	// `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+	// fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
 	WorkerId string `protobuf:"bytes,101,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -4800,12 +4828,14 @@ type ReleaseRequest struct {
 	// Set this if the worker prefetched the job but never started it. The release is then not counted in the job's
 	// `releases` field.
 	Unstarted bool `protobuf:"varint,124,opt,name=unstarted,proto3" json:"unstarted,omitempty"`
-	// Set this if every step function that started under this lease has a recorded outcome, or requested the release
-	// itself. Otherwise Corvo assumes that the release interrupted a function. If that function is limited to one
-	// attempt, its step fails with `INTERRUPTED`. A function that allows more attempts runs again, even if the job is
-	// then cancelled.
+	// Set this if the release interrupts none of the job's steps. That is true if each step function that started under
+	// this lease either has a recorded outcome or asked for the release. Without this field, Corvo treats the steps that
+	// were running as interrupted. An interrupted step that allows only one attempt fails with `INTERRUPTED`. An
+	// interrupted step that allows more attempts runs again, even if someone cancels the job in the meantime.
 	BetweenSteps bool `protobuf:"varint,127,opt,name=between_steps,json=betweenSteps,proto3" json:"between_steps,omitempty"`
-	// Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+	// 429.
 	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5001,8 +5031,8 @@ type HeartbeatJobUpdate struct {
 	StreamDelta string `protobuf:"bytes,4,opt,name=stream_delta,json=streamDelta,proto3" json:"stream_delta,omitempty"`
 	// The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
 	// `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-	// `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-	// running it.
+	// `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+	// fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
 	Fence uint64 `protobuf:"varint,100,opt,name=fence,proto3" json:"fence,omitempty"`
 	// The worker ID that you used to fetch the job. Corvo uses it to identify the lease only if you omit `fence`.
 	WorkerId string `protobuf:"bytes,101,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
@@ -5108,7 +5138,7 @@ type WorkerFacts struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The worker ID that the worker uses to fetch jobs.
 	WorkerId string `protobuf:"bytes,1,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
-	// The host name that the worker uses to fetch jobs.
+	// The name of the worker's machine, as sent in `hostname` when the worker fetches jobs.
 	Hostname string `protobuf:"bytes,2,opt,name=hostname,proto3" json:"hostname,omitempty"`
 	// The name of the worker's SDK, for example `corvo-typescript`.
 	Sdk string `protobuf:"bytes,3,opt,name=sdk,proto3" json:"sdk,omitempty"`
@@ -5123,8 +5153,9 @@ type WorkerFacts struct {
 	// the `order` field of heartbeat responses.
 	Capabilities []string `protobuf:"bytes,7,rep,name=capabilities,proto3" json:"capabilities,omitempty"`
 	// Set this when the worker is about to exit. Corvo removes the worker from the list and clears any `quiet` or `stop`
-	// command for it. An API key that is limited to certain queues cannot clear a command. In that case the worker stays
-	// listed, and the command also applies to the next worker with the same ID.
+	// command for it. An API key that is limited to certain queues cannot clear a command. With such a key, a worker that
+	// has a `quiet` or `stop` command stays in `ListWorkers`. The command then also applies to the next worker with the
+	// same ID.
 	Leaving bool `protobuf:"varint,8,opt,name=leaving,proto3" json:"leaving,omitempty"`
 	// The version of your application, for example `1.9.2`.
 	Version       string `protobuf:"bytes,9,opt,name=version,proto3" json:"version,omitempty"`
@@ -5306,8 +5337,8 @@ type HeartbeatJobResponse struct {
 	// The earliest time at which the extended lease can expire, according to the server's clock. Server downtime extends
 	// the lease further. This field is not set if a budget has held or cancelled the job.
 	LeaseExpiresAt *timestamppb.Timestamp `protobuf:"bytes,102,opt,name=lease_expires_at,json=leaseExpiresAt,proto3" json:"lease_expires_at,omitempty"`
-	// The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
-	// have, call `ListSteps` to get the changes.
+	// A marker that changes whenever the job's steps change, or empty if the job has no steps. If it differs from the
+	// last `cursor` that you got for this job, call `ListSteps` to get the changes.
 	StepsCursor   string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5385,9 +5416,9 @@ type HeartbeatResponse struct {
 	Jobs map[string]*HeartbeatJobResponse `protobuf:"bytes,1,rep,name=jobs,proto3" json:"jobs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The earliest time at which any of the extended leases can expire. It is not set if no lease was extended.
 	LeaseExpiresAt *timestamppb.Timestamp `protobuf:"bytes,102,opt,name=lease_expires_at,json=leaseExpiresAt,proto3" json:"lease_expires_at,omitempty"`
-	// An operator's command for this worker, if there is one. `quiet` tells the worker to finish its running jobs and
-	// fetch no more. `stop` tells it to finish its running jobs and then exit. While a command is in effect, Corvo gives
-	// the worker no new jobs, even if the worker ignores the command.
+	// An operator's command for this worker, if there is one: `quiet` or `stop`. `quiet` tells the worker to finish its
+	// running jobs and fetch no more. `stop` tells it to finish its running jobs and then exit. While a command is in
+	// effect, Corvo gives the worker no new jobs, even if the worker ignores the command.
 	Order         string `protobuf:"bytes,101,opt,name=order,proto3" json:"order,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5534,9 +5565,9 @@ type SubscribeEvent struct {
 	// gaps in the numbers. If you missed events that are no longer stored, you get an event of type `gap`, whose `seq` is
 	// the last missed number and whose data has the fields `from`, `to` and `missed`.
 	Seq uint64 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
-	// What happened, for example `enqueued`, `completed` or `queue_paused`. The `EventType` enum describes all types,
-	// which appear here in lower case and without the `EVENT_TYPE_` prefix. The special type `gap` means that you missed
-	// some events.
+	// What happened, for example `enqueued`, `completed` or `queue_paused`. The `EventType` enum describes all types.
+	// This field has their names in lower case and without the `EVENT_TYPE_` prefix. The special type `gap` means that
+	// you missed some events.
 	Type string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
 	// The ID of the job that the event is about. It is empty if the event is not about a single job.
 	JobId string `protobuf:"bytes,3,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
@@ -5912,7 +5943,7 @@ func (x *JobBatch) GetCounts() *BatchCounts {
 	return nil
 }
 
-// How the jobs of a batch had ended when the batch completed.
+// The number of a batch's jobs with each outcome, counted when the batch completed.
 type BatchCounts struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of jobs in the batch.

@@ -65,7 +65,7 @@ class BulkService(Protocol):
 
     async def list_bulk_tasks(self, request: ListBulkTasksRequest, ctx: RequestContext[ListBulkTasksRequest, ListBulkTasksResponse], /) -> ListBulkTasksResponse:
         """
-        Returns the background tasks that are running or finished within the last day, newest first.
+        Returns the background tasks that are still running or that finished within the last day, newest first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -306,7 +306,7 @@ class BulkServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> ListBulkTasksResponse:
         """
-        Returns the background tasks that are running or finished within the last day, newest first.
+        Returns the background tasks that are still running or that finished within the last day, newest first.
         """
         return await self.execute_unary(
             request=request,
@@ -423,7 +423,7 @@ class BulkServiceSync(Protocol):
 
     def list_bulk_tasks(self, request: ListBulkTasksRequest, ctx: RequestContext[ListBulkTasksRequest, ListBulkTasksResponse], /) -> ListBulkTasksResponse:
         """
-        Returns the background tasks that are running or finished within the last day, newest first.
+        Returns the background tasks that are still running or that finished within the last day, newest first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -662,7 +662,7 @@ class BulkServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> ListBulkTasksResponse:
         """
-        Returns the background tasks that are running or finished within the last day, newest first.
+        Returns the background tasks that are still running or that finished within the last day, newest first.
         """
         return self.execute_unary(
             request=request,

@@ -104,7 +104,7 @@ class BulkServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListBulkTasks(self, request, context):
-        """Returns the background tasks that are running or finished within the last day, newest first.
+        """Returns the background tasks that are still running or that finished within the last day, newest first.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -41,8 +41,8 @@ class DevService(Protocol):
     """
     Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
     wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-    budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-    requests with `WRONG_STATE`.
+    budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+    without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
     """
     async def advance_clock(self, request: AdvanceClockRequest, ctx: RequestContext[AdvanceClockRequest, AdvanceClockResponse], /) -> AdvanceClockResponse:
         """
@@ -95,8 +95,8 @@ class DevServiceClient(ConnectClient):
     """
     Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
     wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-    budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-    requests with `WRONG_STATE`.
+    budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+    without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
     """
     def __init__(
         self,
@@ -153,8 +153,8 @@ class DevServiceSync(Protocol):
     """
     Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
     wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-    budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-    requests with `WRONG_STATE`.
+    budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+    without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
     """
     def advance_clock(self, request: AdvanceClockRequest, ctx: RequestContext[AdvanceClockRequest, AdvanceClockResponse], /) -> AdvanceClockResponse:
         """
@@ -205,8 +205,8 @@ class DevServiceClientSync(ConnectClientSync):
     """
     Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
     wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-    budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-    requests with `WRONG_STATE`.
+    budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+    without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
     """
     def __init__(
         self,

@@ -28,8 +28,8 @@ if _version_not_supported:
 class DevServiceStub:
     """Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
     wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-    budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-    requests with `WRONG_STATE`.
+    budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+    without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
     """
 
     def __init__(self, channel):
@@ -48,8 +48,8 @@ class DevServiceStub:
 class DevServiceServicer:
     """Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
     wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-    budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-    requests with `WRONG_STATE`.
+    budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+    without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
     """
 
     def AdvanceClock(self, request, context):
@@ -81,8 +81,8 @@ def add_DevServiceServicer_to_server(servicer, server):
 class DevService:
     """Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
     wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-    budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-    requests with `WRONG_STATE`.
+    budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+    without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
     """
 
     @staticmethod

@@ -85,15 +85,17 @@ class LimitService(Protocol):
 
     async def resume_limit_key(self, request: ResumeLimitKeyRequest, ctx: RequestContext[ResumeLimitKeyRequest, ResumeLimitKeyResponse], /) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-        rate limit, so the next job can start immediately.
+        Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+        example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+        immediately.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def list_limit_keys(self, request: ListLimitKeysRequest, ctx: RequestContext[ListLimitKeysRequest, ListLimitKeysResponse], /) -> ListLimitKeysResponse:
         """
         Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-        has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+        rate limit.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -396,8 +398,9 @@ class LimitServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-        rate limit, so the next job can start immediately.
+        Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+        example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+        immediately.
         """
         return await self.execute_unary(
             request=request,
@@ -422,7 +425,8 @@ class LimitServiceClient(ConnectClient):
     ) -> ListLimitKeysResponse:
         """
         Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-        has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+        rate limit.
         """
         return await self.execute_unary(
             request=request,
@@ -487,15 +491,17 @@ class LimitServiceSync(Protocol):
 
     def resume_limit_key(self, request: ResumeLimitKeyRequest, ctx: RequestContext[ResumeLimitKeyRequest, ResumeLimitKeyResponse], /) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-        rate limit, so the next job can start immediately.
+        Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+        example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+        immediately.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def list_limit_keys(self, request: ListLimitKeysRequest, ctx: RequestContext[ListLimitKeysRequest, ListLimitKeysResponse], /) -> ListLimitKeysResponse:
         """
         Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-        has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+        rate limit.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -796,8 +802,9 @@ class LimitServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> ResumeLimitKeyResponse:
         """
-        Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-        rate limit, so the next job can start immediately.
+        Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+        example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+        immediately.
         """
         return self.execute_unary(
             request=request,
@@ -822,7 +829,8 @@ class LimitServiceClientSync(ConnectClientSync):
     ) -> ListLimitKeysResponse:
         """
         Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-        has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+        rate limit.
         """
         return self.execute_unary(
             request=request,

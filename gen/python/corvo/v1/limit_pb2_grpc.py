@@ -132,8 +132,9 @@ class LimitServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ResumeLimitKey(self, request, context):
-        """Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-        rate limit, so the next job can start immediately.
+        """Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+        example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+        immediately.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -141,7 +142,8 @@ class LimitServiceServicer:
 
     def ListLimitKeys(self, request, context):
         """Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-        has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+        has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+        rate limit.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

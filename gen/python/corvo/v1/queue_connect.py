@@ -107,8 +107,8 @@ class QueueService(Protocol):
     async def set_depth_limit(self, request: SetDepthLimitRequest, ctx: RequestContext[SetDepthLimitRequest, SetDepthLimitResponse], /) -> SetDepthLimitResponse:
         """
         Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
-        of steps or jobs created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next job of a chain,
+        child jobs that a workflow starts, or jobs that a schedule creates.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -629,8 +629,8 @@ class QueueServiceClient(ConnectClient):
     ) -> SetDepthLimitResponse:
         """
         Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
-        of steps or jobs created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next job of a chain,
+        child jobs that a workflow starts, or jobs that a schedule creates.
         """
         return await self.execute_unary(
             request=request,
@@ -881,8 +881,8 @@ class QueueServiceSync(Protocol):
     def set_depth_limit(self, request: SetDepthLimitRequest, ctx: RequestContext[SetDepthLimitRequest, SetDepthLimitResponse], /) -> SetDepthLimitResponse:
         """
         Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
-        of steps or jobs created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next job of a chain,
+        child jobs that a workflow starts, or jobs that a schedule creates.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -1401,8 +1401,8 @@ class QueueServiceClientSync(ConnectClientSync):
     ) -> SetDepthLimitResponse:
         """
         Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
-        of steps or jobs created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next job of a chain,
+        child jobs that a workflow starts, or jobs that a schedule creates.
         """
         return self.execute_unary(
             request=request,

@@ -201,8 +201,8 @@ class QueueServiceServicer:
 
     def SetDepthLimit(self, request, context):
         """Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
-        of steps or jobs created by schedules.
+        fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next job of a chain,
+        child jobs that a workflow starts, or jobs that a schedule creates.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -60,8 +60,8 @@ class ScheduleService(Protocol):
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
-        and no worker has declared the newer version.
+        most recently wins. If you roll back the deploy, the older version takes effect again after a minute. During that
+        minute, workers must keep declaring the older version, and none may declare the newer one.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -324,8 +324,8 @@ class ScheduleServiceClient(ConnectClient):
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
-        and no worker has declared the newer version.
+        most recently wins. If you roll back the deploy, the older version takes effect again after a minute. During that
+        minute, workers must keep declaring the older version, and none may declare the newer one.
         """
         return await self.execute_unary(
             request=request,
@@ -558,8 +558,8 @@ class ScheduleServiceSync(Protocol):
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
-        and no worker has declared the newer version.
+        most recently wins. If you roll back the deploy, the older version takes effect again after a minute. During that
+        minute, workers must keep declaring the older version, and none may declare the newer one.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -820,8 +820,8 @@ class ScheduleServiceClientSync(ConnectClientSync):
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
-        and no worker has declared the newer version.
+        most recently wins. If you roll back the deploy, the older version takes effect again after a minute. During that
+        minute, workers must keep declaring the older version, and none may declare the newer one.
         """
         return self.execute_unary(
             request=request,

@@ -113,8 +113,8 @@ class ScheduleServiceServicer:
         `repeat_after_ms`. The schedules keep running if no worker declares them.
 
         During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-        most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
-        and no worker has declared the newer version.
+        most recently wins. If you roll back the deploy, the older version takes effect again after a minute. During that
+        minute, workers must keep declaring the older version, and none may declare the newer one.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -52,8 +52,8 @@ class SchedulingService(Protocol):
     async def set_group_depth_limit(self, request: SetGroupDepthLimitRequest, ctx: RequestContext[SetGroupDepthLimitRequest, SetGroupDepthLimitResponse], /) -> SetGroupDepthLimitResponse:
         """
         Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
-        or jobs created by schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a chain, child
+        jobs that a workflow starts, or jobs that a schedule creates.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -67,7 +67,7 @@ class SchedulingService(Protocol):
     async def list_groups(self, request: ListGroupsRequest, ctx: RequestContext[ListGroupsRequest, ListGroupsResponse], /) -> ListGroupsResponse:
         """
         Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
-        while it has unfinished jobs or its own weight.
+        while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the default.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -222,8 +222,8 @@ class SchedulingServiceClient(ConnectClient):
     ) -> SetGroupDepthLimitResponse:
         """
         Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
-        or jobs created by schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a chain, child
+        jobs that a workflow starts, or jobs that a schedule creates.
         """
         return await self.execute_unary(
             request=request,
@@ -272,7 +272,7 @@ class SchedulingServiceClient(ConnectClient):
     ) -> ListGroupsResponse:
         """
         Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
-        while it has unfinished jobs or its own weight.
+        while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the default.
         """
         return await self.execute_unary(
             request=request,
@@ -330,8 +330,8 @@ class SchedulingServiceSync(Protocol):
     def set_group_depth_limit(self, request: SetGroupDepthLimitRequest, ctx: RequestContext[SetGroupDepthLimitRequest, SetGroupDepthLimitResponse], /) -> SetGroupDepthLimitResponse:
         """
         Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
-        or jobs created by schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a chain, child
+        jobs that a workflow starts, or jobs that a schedule creates.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -345,7 +345,7 @@ class SchedulingServiceSync(Protocol):
     def list_groups(self, request: ListGroupsRequest, ctx: RequestContext[ListGroupsRequest, ListGroupsResponse], /) -> ListGroupsResponse:
         """
         Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
-        while it has unfinished jobs or its own weight.
+        while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the default.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -498,8 +498,8 @@ class SchedulingServiceClientSync(ConnectClientSync):
     ) -> SetGroupDepthLimitResponse:
         """
         Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
-        or jobs created by schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a chain, child
+        jobs that a workflow starts, or jobs that a schedule creates.
         """
         return self.execute_unary(
             request=request,
@@ -548,7 +548,7 @@ class SchedulingServiceClientSync(ConnectClientSync):
     ) -> ListGroupsResponse:
         """
         Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
-        while it has unfinished jobs or its own weight.
+        while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the default.
         """
         return self.execute_unary(
             request=request,

@@ -78,8 +78,8 @@ class SchedulingServiceServicer:
 
     def SetGroupDepthLimit(self, request, context):
         """Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
-        or jobs created by schedules.
+        enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a chain, child
+        jobs that a workflow starts, or jobs that a schedule creates.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -95,7 +95,7 @@ class SchedulingServiceServicer:
 
     def ListGroups(self, request, context):
         """Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
-        while it has unfinished jobs or its own weight.
+        while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the default.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

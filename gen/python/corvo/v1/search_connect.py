@@ -61,8 +61,8 @@ class SearchService(Protocol):
         Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
         such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
         such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-        reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
-        (see `SetTextIndex`).
+        reached. Word matching ignores case and accents. In a queue without a text index (see `SetTextIndex`), the search
+        finds the same jobs but is slower, because it has to read their payloads.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -237,8 +237,8 @@ class SearchServiceClient(ConnectClient):
         Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
         such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
         such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-        reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
-        (see `SetTextIndex`).
+        reached. Word matching ignores case and accents. In a queue without a text index (see `SetTextIndex`), the search
+        finds the same jobs but is slower, because it has to read their payloads.
         """
         return await self.execute_unary(
             request=request,
@@ -303,8 +303,8 @@ class SearchServiceSync(Protocol):
         Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
         such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
         such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-        reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
-        (see `SetTextIndex`).
+        reached. Word matching ignores case and accents. In a queue without a text index (see `SetTextIndex`), the search
+        finds the same jobs but is slower, because it has to read their payloads.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -477,8 +477,8 @@ class SearchServiceClientSync(ConnectClientSync):
         Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
         such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
         such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-        reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
-        (see `SetTextIndex`).
+        reached. Word matching ignores case and accents. In a queue without a text index (see `SetTextIndex`), the search
+        finds the same jobs but is slower, because it has to read their payloads.
         """
         return self.execute_unary(
             request=request,

@@ -84,8 +84,8 @@ class SearchServiceServicer:
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
         such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
         such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-        reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
-        (see `SetTextIndex`).
+        reached. Word matching ignores case and accents. In a queue without a text index (see `SetTextIndex`), the search
+        finds the same jobs but is slower, because it has to read their payloads.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

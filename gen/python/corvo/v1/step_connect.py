@@ -66,11 +66,11 @@ class StepService(Protocol):
 
     async def signal_job(self, request: SignalJobRequest, ctx: RequestContext[SignalJobRequest, SignalJobResponse], /) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
-        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
-        is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
-        job can keep up to 1,000 signals and 4 MiB under one name.
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
+        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
+        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
+        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
+        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -277,11 +277,11 @@ class StepServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
-        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
-        is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
-        job can keep up to 1,000 signals and 4 MiB under one name.
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
+        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
+        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
+        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
+        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
         """
         return await self.execute_unary(
             request=request,
@@ -350,11 +350,11 @@ class StepServiceSync(Protocol):
 
     def signal_job(self, request: SignalJobRequest, ctx: RequestContext[SignalJobRequest, SignalJobResponse], /) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
-        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
-        is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
-        job can keep up to 1,000 signals and 4 MiB under one name.
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
+        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
+        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
+        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
+        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -559,11 +559,11 @@ class StepServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
-        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
-        is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
-        job can keep up to 1,000 signals and 4 MiB under one name.
+        Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
+        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
+        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
+        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
+        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
         """
         return self.execute_unary(
             request=request,

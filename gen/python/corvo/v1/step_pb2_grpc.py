@@ -94,11 +94,11 @@ class StepServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def SignalJob(self, request, context):
-        """Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
-        waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
-        is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-        `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
-        job can keep up to 1,000 signals and 4 MiB under one name.
+        """Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
+        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
+        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
+        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
+        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -48,7 +48,8 @@ class SubscriptionService(Protocol):
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
 
-    Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+    A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+    such a subscription, notifications stop until it has the permission again.
     """
     async def list_subscriptions(self, request: ListSubscriptionsRequest, ctx: RequestContext[ListSubscriptionsRequest, ListSubscriptionsResponse], /) -> ListSubscriptionsResponse:
         """
@@ -168,7 +169,8 @@ class SubscriptionServiceClient(ConnectClient):
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
 
-    Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+    A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+    such a subscription, notifications stop until it has the permission again.
     """
     def __init__(
         self,
@@ -312,7 +314,8 @@ class SubscriptionServiceSync(Protocol):
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
 
-    Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+    A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+    such a subscription, notifications stop until it has the permission again.
     """
     def list_subscriptions(self, request: ListSubscriptionsRequest, ctx: RequestContext[ListSubscriptionsRequest, ListSubscriptionsResponse], /) -> ListSubscriptionsResponse:
         """
@@ -430,7 +433,8 @@ class SubscriptionServiceClientSync(ConnectClientSync):
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
 
-    Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+    A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+    such a subscription, notifications stop until it has the permission again.
     """
     def __init__(
         self,

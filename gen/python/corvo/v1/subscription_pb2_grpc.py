@@ -35,7 +35,8 @@ class SubscriptionServiceStub:
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
 
-    Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+    A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+    such a subscription, notifications stop until it has the permission again.
     """
 
     def __init__(self, channel):
@@ -76,7 +77,8 @@ class SubscriptionServiceServicer:
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
 
-    Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+    A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+    such a subscription, notifications stop until it has the permission again.
     """
 
     def ListSubscriptions(self, request, context):
@@ -160,7 +162,8 @@ class SubscriptionService:
     `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
     subscription has a secret, notifications are signed in the same way as webhook deliveries.
 
-    Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+    A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+    such a subscription, notifications stop until it has the permission again.
     """
 
     @staticmethod

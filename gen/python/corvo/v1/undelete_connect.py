@@ -45,14 +45,15 @@ class UndeleteService(Protocol):
     """
     async def find_missing_jobs(self, request: FindMissingJobsRequest, ctx: RequestContext[FindMissingJobsRequest, FindMissingJobsResponse], /) -> FindMissingJobsResponse:
         """
-        Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+        Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+        cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def undelete_jobs(self, request: UndeleteJobsRequest, ctx: RequestContext[UndeleteJobsRequest, UndeleteJobsResponse], /) -> UndeleteJobsResponse:
         """
-        Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-        is still removing the jobs of a cleared queue.
+        Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -144,7 +145,8 @@ class UndeleteServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> FindMissingJobsResponse:
         """
-        Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+        Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+        cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
         """
         return await self.execute_unary(
             request=request,
@@ -168,8 +170,8 @@ class UndeleteServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> UndeleteJobsResponse:
         """
-        Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-        is still removing the jobs of a cleared queue.
+        Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         return await self.execute_unary(
             request=request,
@@ -193,14 +195,15 @@ class UndeleteServiceSync(Protocol):
     """
     def find_missing_jobs(self, request: FindMissingJobsRequest, ctx: RequestContext[FindMissingJobsRequest, FindMissingJobsResponse], /) -> FindMissingJobsResponse:
         """
-        Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+        Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+        cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def undelete_jobs(self, request: UndeleteJobsRequest, ctx: RequestContext[UndeleteJobsRequest, UndeleteJobsResponse], /) -> UndeleteJobsResponse:
         """
-        Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-        is still removing the jobs of a cleared queue.
+        Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -290,7 +293,8 @@ class UndeleteServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> FindMissingJobsResponse:
         """
-        Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+        Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+        cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
         """
         return self.execute_unary(
             request=request,
@@ -314,8 +318,8 @@ class UndeleteServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> UndeleteJobsResponse:
         """
-        Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-        is still removing the jobs of a cleared queue.
+        Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         return self.execute_unary(
             request=request,

@@ -56,15 +56,16 @@ class UndeleteServiceServicer:
     """
 
     def FindMissingJobs(self, request, context):
-        """Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+        """Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+        cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def UndeleteJobs(self, request, context):
-        """Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-        is still removing the jobs of a cleared queue.
+        """Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+        `OVERLOADED` while the server is still removing the jobs of a cleared queue.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -391,8 +391,8 @@ class AccessBase(Calls):
                 name of a custom role. An unknown role grants no permissions until you create it. The server's
                 first enabled key must be an `admin` key for all queues in the `default` namespace, so that you
                 can create more keys with it.
-            queue_scope: Limits the key to certain queues. Use comma-separated patterns in which `*` matches
-                any text, for example `emails.*,reports`. By default the key may access all queues. The maximum
+            queue_scope: Limits the key to the queues that match these comma-separated patterns. A `*`
+                matches any text, as in `emails.*,reports`. By default the key may access all queues. The maximum
                 length is 4,096 characters.
             expires_at: When the key expires. By default the key never expires.
             enabled: Whether the key can be used. If you omit this field, a new key is enabled, and an
@@ -607,7 +607,7 @@ class AccessBase(Calls):
         Args:
             name: The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do
                 not start or end with a dash.
-            shard: The number of the shard that will store the namespace, starting at 0. The default is the
+            shard: The shard that will store the namespace. Shards are numbered from 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
                 the name is already assigned to a different shard, for example by an earlier API key or job.
             restore: Brings back a deleted namespace of this name, with the jobs and secrets that it still
@@ -710,8 +710,9 @@ class SearchBase(Calls):
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there
         are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
         compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
-        `limit` has not been reached. Word matching ignores case and accents. The search reads the payloads of
-        queues that have no text index (see `set_text_index`).
+        `limit` has not been reached. Word matching ignores case and accents. In a queue without a text index
+        (see `set_text_index`), the search finds the same jobs but is slower, because it has to read their
+        payloads.
 
         Args:
             text: The text to search for. The maximum length is 1,000 characters.
@@ -760,7 +761,7 @@ class SearchBase(Calls):
         return result
 
     async def tasks(self) -> builtins.list[BulkTask]:
-        """Returns the background tasks that are running or finished within the last day, newest first.
+        """Returns the background tasks that are still running or that finished within the last day, newest first.
 
         Returns:
             The background tasks, newest first.
@@ -1040,9 +1041,9 @@ class BudgetsBase(Calls):
             period: How far back to look, for example `90m`, `24h` or `7d`. The default is `24h`. Corvo keeps
                 usage by the minute for 25 hours, by the hour for 35 days, and by the day after that. The start
                 of the period is rounded down accordingly.
-            group_by: How to group the usage. The default is `none`. With `hour` or `day`, the groups are UTC
-                hours or days, oldest first, and their keys are RFC 3339 timestamps. Usage older than 35 days is
-                always grouped by day.
+            group_by: How to group the usage. Use `queue`, `model`, `provider`, `namespace`, `hour`, `day` or
+                the default, `none`. With `hour` or `day`, the groups are UTC hours or days, oldest first, and
+                their keys are RFC 3339 timestamps. Usage older than 35 days is always grouped by day.
         """
         request = budget_pb2.GetUsageSummaryRequest(
             period=period,
@@ -1090,17 +1091,18 @@ class Limits(Calls):
             concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
                 unless it sets a cost. The value 0 means no concurrency limit. The largest allowed value is
                 1,000,000,000.
-            rate: The units that the jobs of one key can use per period, charged when a job starts. The value
-                0 means no rate limit. The largest allowed value is 1,000,000,000.
+            rate: How many jobs with the same key can start per period. A job that sets a cost counts as that
+                many jobs. The value 0 means no rate limit. The largest allowed value is 1,000,000,000.
             period: The period of `rate` in seconds, up to a day. The default is one second. The longest
                 allowed duration is 24 hours.
-            burst: The most units that an idle key can save up and then use at once. The default is what
-                `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
+            burst: How many jobs with the same key can start at once after an idle period. Costs count as
+                they do for `rate`. The default is what `rate` allows in 100 ms, rounded up. The largest allowed
+                value is 1,000,000,000.
             patterns: Applies the limit to every job in the queues that match these patterns, such as
                 `thumbnails.*`. This includes jobs that are already waiting or running, and queues that are
-                created later. A job that does not name the limit uses one unit of the empty key. To create or
-                change a limit with patterns, you also need the permission `queues:configure`. The list can have
-                at most 25 items.
+                created later. Jobs that do not list the limit in `flow.limits` all share one key, the empty
+                string, and each has a cost of 1. To create or change a limit with patterns, you also need the
+                permission `queues:configure`. The list can have at most 25 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -1174,14 +1176,14 @@ class Limits(Calls):
             rate: The key's rate limit in units per period, or 0 for no rate limit. The largest allowed value
                 is 1,000,000,000.
             period: The period of `rate` in seconds, up to a day. The longest allowed duration is 24 hours.
-            burst: The most units that the key can save up and then use at once. If you set `rate`, the
-                default is what that rate allows in 100 ms, rounded up. The largest allowed value is
-                1,000,000,000.
+            burst: How many of the key's jobs can start at once after an idle period. Costs count as they do
+                for `rate`. If you set `rate`, the default is what that rate allows in 100 ms, rounded up. The
+                largest allowed value is 1,000,000,000.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
-            The key as it is now.
+            The key's settings, state and usage after the change.
         """
         request = limit_pb2.SetLimitKeyRequest(
             name=name,
@@ -1209,7 +1211,7 @@ class Limits(Calls):
                 within an hour.
 
         Returns:
-            The key as it is now.
+            The key's settings, state and usage after the change.
         """
         request = limit_pb2.PauseLimitKeyRequest(
             name=name,
@@ -1221,8 +1223,9 @@ class Limits(Calls):
         return result
 
     async def resume(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
-        """Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the
-        key's rate limit, so the next job can start immediately.
+        """Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate
+        limit, for example because a job reported a very high cost, Corvo also forgets the excess. The next job
+        can then start immediately.
 
         Args:
             name: The name of the limit.
@@ -1231,7 +1234,7 @@ class Limits(Calls):
                 within an hour.
 
         Returns:
-            The key as it is now.
+            The key's settings, state and usage after the change.
         """
         request = limit_pb2.ResumeLimitKeyRequest(
             name=name,
@@ -1243,7 +1246,8 @@ class Limits(Calls):
 
     async def keys(self, name: str, *, key: str | None = None, limit: int | None = None) -> LimitKeys:
         """Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed
-        only while it has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+        only while it has unfinished jobs, has settings from `limits.set_key`, is paused, or has recent usage
+        that still counts against its rate limit.
 
         Args:
             name: The name of the limit.
@@ -1585,7 +1589,7 @@ class ClientBase(Calls):
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Previews a retry from this step.
             from_start: Previews a retry from the beginning.
-            keep_steps: Previews a retry that keeps the records of all other steps.
+            keep_steps: Previews a retry that keeps the results of all steps except the one in `from_step`.
             force: Previews a retry that goes ahead although some of the job's work may not have been undone.
         """
         request = step_pb2.PreviewRetryRequest(
@@ -1781,8 +1785,8 @@ class ClientBase(Calls):
 
     async def set_depth_limit(self, queue: str, max: int, *, request_id: str | None = None) -> None:
         """Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full,
-        enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain
-        steps, the children of steps or jobs created by schedules.
+        enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the
+        next job of a chain, child jobs that a workflow starts, or jobs that a schedule creates.
 
         Args:
             queue: The name of the queue.
@@ -2001,34 +2005,38 @@ class ClientBase(Calls):
         request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
         fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that
         finished while it was waiting for approval, is held again. Steps that called child jobs resume the same
-        children. Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or
-        cancelled and its parent can still use its outcome. If the job has steps, `preview_retry` tells you which
-        of them will run again.
+        children. You can retry a finished child job that is not detached only if it is dead or cancelled. Its
+        parent must still be waiting for it, or be suspended without having acted on its failure. Otherwise the
+        request fails with `WRONG_STATE`, unless the retry only continues to undo the child's steps. You cannot
+        retry such a child at all while its parent has a hold other than a question. If the job has steps,
+        `preview_retry` tells you which of them will run again.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
                 records of all steps that followed it. The removed steps get new idempotency keys by the same
-                rule as with `from_start`. You need `force` if the retry keeps work that the removed steps may
-                have undone. By default, a job continues after its completed steps. That default fails with
-                `WRONG_STATE` if a job with steps has completed, rolled back, or compensated for a failure or
-                cancellation.
+                rule as with `from_start`. You need `force` if a removed step may have undone a step that is
+                kept, for example if the retry removes a refund and keeps the charge. By default, a job continues
+                after its completed steps. Such a plain retry fails with `WRONG_STATE` if a job with steps has
+                completed or has finished rolling back. It can also fail if the handler ran further steps after a
+                failure or cancellation, because those steps may have undone earlier work.
             from_start: Runs a finished job again from the beginning, by removing all of its steps. A step
-                gets a new idempotency key if its function has completed, or if the handler ran further steps
-                after the function failed or was cancelled.
+                whose function has completed gets a new idempotency key, so other services perform its action
+                again. A step whose function failed or was cancelled gets a new key if the handler went on to
+                further steps afterwards.
             keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
-                runs again, and later steps do not. Without `from_step`, the job continues after its recorded
-                steps even if it has completed, or has compensated for a failure or cancellation. If the named
-                step called a child job and has not completed, it resumes that child instead of starting a new
-                child. You need the permission `jobs:approve`, because the records that are kept can contradict
-                the new result.
+                runs again, and later steps do not. If the named step started a child job and has not completed,
+                the same child resumes and no new child starts. Without `from_step`, the job continues after its
+                recorded steps. It does so even if it has completed, or if its handler ran further steps after a
+                failure or cancellation. You need the permission `jobs:approve`, because the steps that are kept
+                may rely on a result that the retry changes.
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
                 `from_start` or `from_step`, that work is repeated. For example, a card whose refund failed can
-                be charged again. Without those options, `force` continues a rollback although some child jobs
-                have not undone their steps. It skips the undos of the steps that called those children. Set
-                `force` only if nothing is left to undo, or if you have undone it in another way. With
-                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
-                `jobs:approve`.
+                be charged again. Without `from_start` or `from_step`, `force` continues a rollback that has
+                stopped because child jobs did not undo their steps. The steps that started those children are
+                not undone either. Set `force` only if nothing is left to undo, or if you have undone it in
+                another way. If you combine `force` with `from_step`, you must also be sure that none of the
+                steps that the retry keeps was undone. You need the permission `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
                 that has just completed. If you list `active`, a running job is taken from its worker, and can
@@ -2054,11 +2062,12 @@ class ClientBase(Calls):
 
     async def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
-        question, a budget or its failure in a sequence. If the job is running, its worker finds out with the
-        next heartbeat at the latest. A job that has recorded steps stays unfinished until its handler has had
-        the chance to undo them, unless you set `force`. Without `force`, running step functions are not
-        interrupted. A job with recorded steps accepts a cancellation without `force` under any hold, but its
-        handler runs only when the hold has ended.
+        step's question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is
+        running, its worker finds out with the next heartbeat at the latest. If the job has recorded steps, its
+        handler first gets the chance to undo their work, for example to refund a charge. The job stays
+        unfinished until then, unless you set `force`. Without `force`, running step functions are not
+        interrupted. A job with recorded steps can be cancelled whatever is holding it, provided that you do not
+        set `force`. Its handler can undo the steps only after the hold has ended.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -2070,9 +2079,10 @@ class ClientBase(Calls):
                 within an hour.
 
         Returns:
-            `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job
-            without steps is cancelled immediately, even if the status is `cancelling`. A job with steps
-            finishes once its handler has undone them.
+            `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job
+            without steps, `cancelling` means that the job is already cancelled and its worker has yet to
+            find out. Without `force`, a job with steps stays unfinished while its handler undoes the work of
+            those steps.
         """
         request = job_pb2.CancelJobRequest(
             job_id=job_ref_text(job_id),
@@ -2085,8 +2095,8 @@ class ClientBase(Calls):
 
     async def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-        already has a hold that needs a reviewer's decision and survives a retry, such as a hold from another
-        operator or an approval policy.
+        is already held for review, for example by another operator or an approval policy. You can still hold a
+        job that is held only by a budget, by a step's question, or because it failed in a sequence.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -2110,8 +2120,10 @@ class ClientBase(Calls):
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
-                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question or
-                to approve a reservation. Without it, the request applies to the first of the job's `holds`.
+                `STALE_HOLD` if the job no longer has that hold. This field is required to answer a question that
+                one of the job's steps has asked, or to let a step reserve more money than is available. It is
+                also required if you identify the job by its key. In other cases, the default is the first of the
+                job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -2131,8 +2143,9 @@ class ClientBase(Calls):
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
-                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question.
-                Without it, the request applies to the first of the job's `holds`.
+                `STALE_HOLD` if the job no longer has that hold. This field is required to say no to a question
+                that one of the job's steps has asked. It is also required if you identify the job by its key. In
+                other cases, the default is the first of the job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -2237,8 +2250,8 @@ class ClientBase(Calls):
             ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
             logs: Lets the token read the job's log lines too. By default it reads only text, data, progress
                 and the job's end.
-            questions: Lets the token read the job's questions too. They are written for reviewers, so they
-                are left out by default.
+            questions: Lets the token also read the questions that the job's steps ask a person. They are
+                written for reviewers, so they are left out by default.
             signals: The names of the signals that the token may send to the job. By default it may send
                 none. The list can have at most 16 items.
         """
@@ -2274,8 +2287,8 @@ class ClientBase(Calls):
 
     async def set_group_depth_limit(self, name: str, max: int, *, request_id: str | None = None) -> None:
         """Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a
-        group is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain
-        steps, the children of steps or jobs created by schedules.
+        group is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next
+        job of a chain, child jobs that a workflow starts, or jobs that a schedule creates.
 
         Args:
             name: The name of the queue.
@@ -2309,7 +2322,8 @@ class ClientBase(Calls):
 
     async def groups(self, name: str, *, group: str | None = None, limit: int | None = None) -> QueueGroups:
         """Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is
-        listed only while it has unfinished jobs or its own weight.
+        listed only while it has unfinished jobs, or while `set_group_weight` has given it a weight other than
+        the default.
 
         Args:
             name: The name of the queue.
@@ -2332,8 +2346,9 @@ class ClientBase(Calls):
 
         Args:
             queues: The queues to count, from 1 to 100. A queue that does not exist counts as 0.
-            max: Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The
-                default is 1,000.
+            max: The most jobs with limits or a group to count in `runnable`. Any further such jobs are left
+                out of the count, while jobs without limits or a group are not capped. The default is 1,000, and
+                the maximum is 10,000.
         """
         request = scheduling_pb2.GetDemandRequest(
             queues=[item for item in convert.items("queues", queues)],
@@ -2539,8 +2554,8 @@ class SyncAccessBase(SyncCalls):
                 name of a custom role. An unknown role grants no permissions until you create it. The server's
                 first enabled key must be an `admin` key for all queues in the `default` namespace, so that you
                 can create more keys with it.
-            queue_scope: Limits the key to certain queues. Use comma-separated patterns in which `*` matches
-                any text, for example `emails.*,reports`. By default the key may access all queues. The maximum
+            queue_scope: Limits the key to the queues that match these comma-separated patterns. A `*`
+                matches any text, as in `emails.*,reports`. By default the key may access all queues. The maximum
                 length is 4,096 characters.
             expires_at: When the key expires. By default the key never expires.
             enabled: Whether the key can be used. If you omit this field, a new key is enabled, and an
@@ -2688,7 +2703,7 @@ class SyncAccessBase(SyncCalls):
         Args:
             name: The name of the new namespace. Use 1 to 63 lower-case letters, digits and dashes, and do
                 not start or end with a dash.
-            shard: The number of the shard that will store the namespace, starting at 0. The default is the
+            shard: The shard that will store the namespace. Shards are numbered from 0. The default is the
                 shard with the fewest namespaces. A namespace can never change shards, so the request fails if
                 the name is already assigned to a different shard, for example by an earlier API key or job.
             restore: Brings back a deleted namespace of this name, with the jobs and secrets that it still
@@ -2764,8 +2779,9 @@ class SyncSearchBase(SyncCalls):
         """Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there
         are no such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A
         compound term such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if
-        `limit` has not been reached. Word matching ignores case and accents. The search reads the payloads of
-        queues that have no text index (see `set_text_index`).
+        `limit` has not been reached. Word matching ignores case and accents. In a queue without a text index
+        (see `set_text_index`), the search finds the same jobs but is slower, because it has to read their
+        payloads.
 
         Args:
             text: The text to search for. The maximum length is 1,000 characters.
@@ -2797,7 +2813,7 @@ class SyncSearchBase(SyncCalls):
         return run(self._calls.task(task_id))
 
     def tasks(self) -> builtins.list[BulkTask]:
-        """Returns the background tasks that are running or finished within the last day, newest first.
+        """Returns the background tasks that are still running or that finished within the last day, newest first.
 
         Returns:
             The background tasks, newest first.
@@ -2983,9 +2999,9 @@ class SyncBudgetsBase(SyncCalls):
             period: How far back to look, for example `90m`, `24h` or `7d`. The default is `24h`. Corvo keeps
                 usage by the minute for 25 hours, by the hour for 35 days, and by the day after that. The start
                 of the period is rounded down accordingly.
-            group_by: How to group the usage. The default is `none`. With `hour` or `day`, the groups are UTC
-                hours or days, oldest first, and their keys are RFC 3339 timestamps. Usage older than 35 days is
-                always grouped by day.
+            group_by: How to group the usage. Use `queue`, `model`, `provider`, `namespace`, `hour`, `day` or
+                the default, `none`. With `hour` or `day`, the groups are UTC hours or days, oldest first, and
+                their keys are RFC 3339 timestamps. Usage older than 35 days is always grouped by day.
         """
         return run(self._calls.usage(period=period, group_by=group_by))
 
@@ -3024,17 +3040,18 @@ class SyncLimits(SyncCalls):
             concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
                 unless it sets a cost. The value 0 means no concurrency limit. The largest allowed value is
                 1,000,000,000.
-            rate: The units that the jobs of one key can use per period, charged when a job starts. The value
-                0 means no rate limit. The largest allowed value is 1,000,000,000.
+            rate: How many jobs with the same key can start per period. A job that sets a cost counts as that
+                many jobs. The value 0 means no rate limit. The largest allowed value is 1,000,000,000.
             period: The period of `rate` in seconds, up to a day. The default is one second. The longest
                 allowed duration is 24 hours.
-            burst: The most units that an idle key can save up and then use at once. The default is what
-                `rate` allows in 100 ms, rounded up. The largest allowed value is 1,000,000,000.
+            burst: How many jobs with the same key can start at once after an idle period. Costs count as
+                they do for `rate`. The default is what `rate` allows in 100 ms, rounded up. The largest allowed
+                value is 1,000,000,000.
             patterns: Applies the limit to every job in the queues that match these patterns, such as
                 `thumbnails.*`. This includes jobs that are already waiting or running, and queues that are
-                created later. A job that does not name the limit uses one unit of the empty key. To create or
-                change a limit with patterns, you also need the permission `queues:configure`. The list can have
-                at most 25 items.
+                created later. Jobs that do not list the limit in `flow.limits` all share one key, the empty
+                string, and each has a cost of 1. To create or change a limit with patterns, you also need the
+                permission `queues:configure`. The list can have at most 25 items.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
@@ -3085,14 +3102,14 @@ class SyncLimits(SyncCalls):
             rate: The key's rate limit in units per period, or 0 for no rate limit. The largest allowed value
                 is 1,000,000,000.
             period: The period of `rate` in seconds, up to a day. The longest allowed duration is 24 hours.
-            burst: The most units that the key can save up and then use at once. If you set `rate`, the
-                default is what that rate allows in 100 ms, rounded up. The largest allowed value is
-                1,000,000,000.
+            burst: How many of the key's jobs can start at once after an idle period. Costs count as they do
+                for `rate`. If you set `rate`, the default is what that rate allows in 100 ms, rounded up. The
+                largest allowed value is 1,000,000,000.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
-            The key as it is now.
+            The key's settings, state and usage after the change.
         """
         return run(self._calls.set_key(name, key, concurrency=concurrency, rate=rate, period=period, burst=burst, request_id=request_id))
 
@@ -3110,13 +3127,14 @@ class SyncLimits(SyncCalls):
                 within an hour.
 
         Returns:
-            The key as it is now.
+            The key's settings, state and usage after the change.
         """
         return run(self._calls.pause(name, key, duration=duration, request_id=request_id))
 
     def resume(self, name: str, key: str, *, request_id: str | None = None) -> LimitKeyInfo:
-        """Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the
-        key's rate limit, so the next job can start immediately.
+        """Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate
+        limit, for example because a job reported a very high cost, Corvo also forgets the excess. The next job
+        can then start immediately.
 
         Args:
             name: The name of the limit.
@@ -3125,13 +3143,14 @@ class SyncLimits(SyncCalls):
                 within an hour.
 
         Returns:
-            The key as it is now.
+            The key's settings, state and usage after the change.
         """
         return run(self._calls.resume(name, key, request_id=request_id))
 
     def keys(self, name: str, *, key: str | None = None, limit: int | None = None) -> LimitKeys:
         """Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed
-        only while it has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+        only while it has unfinished jobs, has settings from `limits.set_key`, is paused, or has recent usage
+        that still counts against its rate limit.
 
         Args:
             name: The name of the limit.
@@ -3380,7 +3399,7 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Previews a retry from this step.
             from_start: Previews a retry from the beginning.
-            keep_steps: Previews a retry that keeps the records of all other steps.
+            keep_steps: Previews a retry that keeps the results of all steps except the one in `from_step`.
             force: Previews a retry that goes ahead although some of the job's work may not have been undone.
         """
         return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force))
@@ -3517,8 +3536,8 @@ class SyncClientBase(SyncCalls):
 
     def set_depth_limit(self, queue: str, max: int, *, request_id: str | None = None) -> None:
         """Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full,
-        enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain
-        steps, the children of steps or jobs created by schedules.
+        enqueuing fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the
+        next job of a chain, child jobs that a workflow starts, or jobs that a schedule creates.
 
         Args:
             queue: The name of the queue.
@@ -3678,34 +3697,38 @@ class SyncClientBase(SyncCalls):
         request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
         fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that
         finished while it was waiting for approval, is held again. Steps that called child jobs resume the same
-        children. Retrying a child that is not detached fails with `WRONG_STATE`, unless the child is dead or
-        cancelled and its parent can still use its outcome. If the job has steps, `preview_retry` tells you which
-        of them will run again.
+        children. You can retry a finished child job that is not detached only if it is dead or cancelled. Its
+        parent must still be waiting for it, or be suspended without having acted on its failure. Otherwise the
+        request fails with `WRONG_STATE`, unless the retry only continues to undo the child's steps. You cannot
+        retry such a child at all while its parent has a hold other than a question. If the job has steps,
+        `preview_retry` tells you which of them will run again.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             from_step: Runs a finished job again from this step, by removing the step's record and the
                 records of all steps that followed it. The removed steps get new idempotency keys by the same
-                rule as with `from_start`. You need `force` if the retry keeps work that the removed steps may
-                have undone. By default, a job continues after its completed steps. That default fails with
-                `WRONG_STATE` if a job with steps has completed, rolled back, or compensated for a failure or
-                cancellation.
+                rule as with `from_start`. You need `force` if a removed step may have undone a step that is
+                kept, for example if the retry removes a refund and keeps the charge. By default, a job continues
+                after its completed steps. Such a plain retry fails with `WRONG_STATE` if a job with steps has
+                completed or has finished rolling back. It can also fail if the handler ran further steps after a
+                failure or cancellation, because those steps may have undone earlier work.
             from_start: Runs a finished job again from the beginning, by removing all of its steps. A step
-                gets a new idempotency key if its function has completed, or if the handler ran further steps
-                after the function failed or was cancelled.
+                whose function has completed gets a new idempotency key, so other services perform its action
+                again. A step whose function failed or was cancelled gets a new key if the handler went on to
+                further steps afterwards.
             keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
-                runs again, and later steps do not. Without `from_step`, the job continues after its recorded
-                steps even if it has completed, or has compensated for a failure or cancellation. If the named
-                step called a child job and has not completed, it resumes that child instead of starting a new
-                child. You need the permission `jobs:approve`, because the records that are kept can contradict
-                the new result.
+                runs again, and later steps do not. If the named step started a child job and has not completed,
+                the same child resumes and no new child starts. Without `from_step`, the job continues after its
+                recorded steps. It does so even if it has completed, or if its handler ran further steps after a
+                failure or cancellation. You need the permission `jobs:approve`, because the steps that are kept
+                may rely on a result that the retry changes.
             force: Lets the retry go ahead although some of the job's work may not have been undone. With
                 `from_start` or `from_step`, that work is repeated. For example, a card whose refund failed can
-                be charged again. Without those options, `force` continues a rollback although some child jobs
-                have not undone their steps. It skips the undos of the steps that called those children. Set
-                `force` only if nothing is left to undo, or if you have undone it in another way. With
-                `from_step`, it also confirms that none of the kept steps was undone. You need the permission
-                `jobs:approve`.
+                be charged again. Without `from_start` or `from_step`, `force` continues a rollback that has
+                stopped because child jobs did not undo their steps. The steps that started those children are
+                not undone either. Set `force` only if nothing is left to undo, or if you have undone it in
+                another way. If you combine `force` with `from_step`, you must also be sure that none of the
+                steps that the retry keeps was undone. You need the permission `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
                 that has just completed. If you list `active`, a running job is taken from its worker, and can
@@ -3721,11 +3744,12 @@ class SyncClientBase(SyncCalls):
 
     def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
         """Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
-        question, a budget or its failure in a sequence. If the job is running, its worker finds out with the
-        next heartbeat at the latest. A job that has recorded steps stays unfinished until its handler has had
-        the chance to undo them, unless you set `force`. Without `force`, running step functions are not
-        interrupted. A job with recorded steps accepts a cancellation without `force` under any hold, but its
-        handler runs only when the hold has ended.
+        step's question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is
+        running, its worker finds out with the next heartbeat at the latest. If the job has recorded steps, its
+        handler first gets the chance to undo their work, for example to refund a charge. The job stays
+        unfinished until then, unless you set `force`. Without `force`, running step functions are not
+        interrupted. A job with recorded steps can be cancelled whatever is holding it, provided that you do not
+        set `force`. Its handler can undo the steps only after the hold has ended.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -3737,16 +3761,17 @@ class SyncClientBase(SyncCalls):
                 within an hour.
 
         Returns:
-            `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job
-            without steps is cancelled immediately, even if the status is `cancelling`. A job with steps
-            finishes once its handler has undone them.
+            `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job
+            without steps, `cancelling` means that the job is already cancelled and its worker has yet to
+            find out. Without `force`, a job with steps stays unfinished while its handler undoes the work of
+            those steps.
         """
         return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
 
     def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
-        already has a hold that needs a reviewer's decision and survives a retry, such as a hold from another
-        operator or an approval policy.
+        is already held for review, for example by another operator or an approval policy. You can still hold a
+        job that is held only by a budget, by a step's question, or because it failed in a sequence.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
@@ -3766,8 +3791,10 @@ class SyncClientBase(SyncCalls):
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
-                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question or
-                to approve a reservation. Without it, the request applies to the first of the job's `holds`.
+                `STALE_HOLD` if the job no longer has that hold. This field is required to answer a question that
+                one of the job's steps has asked, or to let a step reserve more money than is available. It is
+                also required if you identify the job by its key. In other cases, the default is the first of the
+                job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -3782,8 +3809,9 @@ class SyncClientBase(SyncCalls):
             note: Why you are rejecting the job. Corvo stores the note on the job. The maximum length is
                 4,096 characters.
             hold_id: The ID of the hold or question that you are deciding on. The request fails with
-                `STALE_HOLD` if the job no longer has that hold. You must set this field to answer a question.
-                Without it, the request applies to the first of the job's `holds`.
+                `STALE_HOLD` if the job no longer has that hold. This field is required to say no to a question
+                that one of the job's steps has asked. It is also required if you identify the job by its key. In
+                other cases, the default is the first of the job's `holds`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
@@ -3860,8 +3888,8 @@ class SyncClientBase(SyncCalls):
             ttl: How long the token is valid. The default is 15 minutes, and the maximum is 24 hours.
             logs: Lets the token read the job's log lines too. By default it reads only text, data, progress
                 and the job's end.
-            questions: Lets the token read the job's questions too. They are written for reviewers, so they
-                are left out by default.
+            questions: Lets the token also read the questions that the job's steps ask a person. They are
+                written for reviewers, so they are left out by default.
             signals: The names of the signals that the token may send to the job. By default it may send
                 none. The list can have at most 16 items.
         """
@@ -3883,8 +3911,8 @@ class SyncClientBase(SyncCalls):
 
     def set_group_depth_limit(self, name: str, max: int, *, request_id: str | None = None) -> None:
         """Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a
-        group is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain
-        steps, the children of steps or jobs created by schedules.
+        group is full, enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next
+        job of a chain, child jobs that a workflow starts, or jobs that a schedule creates.
 
         Args:
             name: The name of the queue.
@@ -3910,7 +3938,8 @@ class SyncClientBase(SyncCalls):
 
     def groups(self, name: str, *, group: str | None = None, limit: int | None = None) -> QueueGroups:
         """Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is
-        listed only while it has unfinished jobs or its own weight.
+        listed only while it has unfinished jobs, or while `set_group_weight` has given it a weight other than
+        the default.
 
         Args:
             name: The name of the queue.
@@ -3926,8 +3955,9 @@ class SyncClientBase(SyncCalls):
 
         Args:
             queues: The queues to count, from 1 to 100. A queue that does not exist counts as 0.
-            max: Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The
-                default is 1,000.
+            max: The most jobs with limits or a group to count in `runnable`. Any further such jobs are left
+                out of the count, while jobs without limits or a group are not capped. The default is 1,000, and
+                the maximum is 10,000.
         """
         return run(self._calls.demand(queues, max=max))
 

@@ -53,7 +53,9 @@ StepKind = Literal["run", "wait", "call", "question", "rollback"]
 StepState = Literal["open", "completed", "failed", "cancelled"]
 """The state of a step."""
 WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling"]
-"""A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details."""
+"""A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
+details.
+"""
 WaitKind = Literal["signal", "sleep", "question", "child", "race"]
 """What a suspended job is waiting for at one step."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
@@ -65,7 +67,7 @@ with the same mode. Otherwise the new job is appended.
 HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"]
 """What has put a job on hold."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
-"""Whether a key of a limit lets jobs start."""
+"""Whether a limit currently allows the jobs with a given key, such as a customer ID, to start."""
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
 """What a schedule does when a run is due but the job from its previous run has not finished."""
 CatchUp = Literal["last", "none", "all"]
@@ -83,9 +85,9 @@ EventType = Literal["enqueued", "started", "completed", "failed", "retried", "ca
 `queue_paused`.
 """
 CancelStatus = Literal["cancelled", "cancelling"]
-"""`cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without steps is
-cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler has undone
-them.
+"""`cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
+`cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
+with steps stays unfinished while its handler undoes the work of those steps.
 """
 Priority = Literal["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]
 """The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
@@ -97,9 +99,9 @@ OnExceed = Literal["hold", "reject", "alert_only"]
 """
 BulkAction = Literal["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]
 """The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-`reject`. The actions `approve` and `reject` apply to the first hold that each job lists, and skip jobs that were
-held again after they were selected or previewed. They never answer a step's question or grant a budget
-reservation.
+`reject`. A job can be held for several reasons at once, and `approve` and `reject` decide only the first entry
+in its `holds`. Both actions skip a job that got a new hold after this request or `search.preview` selected it.
+They never answer a step's question or grant a budget reservation.
 """
 
 
@@ -137,7 +139,8 @@ class PreviewRetryResult:
 
     Attributes:
         repeated_steps: The steps that run again or continue when the handler reaches them.
-        kept_steps: The steps that return their recorded result or error.
+        kept_steps: The steps that the retry does not run again. The handler gets their recorded result or
+            error instead.
     """
 
     repeated_steps: list[PreviewedStep]
@@ -160,9 +163,10 @@ class PreviewedStep:
         kind: What the step does.
         state: The step's state before the retry.
         new_key: True if the step's function gets a new idempotency key, so that other services perform its
-            action a second time. This happens if the function has completed, or if the handler ran further steps
-            after the function failed or was cancelled. For a call, it is true if a new child starts, and false
-            if the call continues its child.
+            action a second time. The retry gives a new key to a completed function that runs again. It can also
+            give one to a failed or cancelled function, if the handler went on to further steps afterwards. For a
+            step that started a child job, this field is true if the retry starts a new child, and false if the
+            same child resumes.
     """
 
     name: str
@@ -243,14 +247,16 @@ class WaitReason:
         until: When the reason will stop applying without any intervention, if that time is known.
         job_ids: The IDs of up to 10 other jobs that are involved.
         workers: The IDs of up to 10 workers that are involved.
-        name: The name of the budget, policy or state that is involved.
+        name: A name whose meaning depends on `code`, such as the budget's name for `budget_spent`, or the
+            job's final state for `finished`.
         limit: The limit that is involved, such as a queue's concurrency limit.
         current: The current value that is being compared with `limit`.
         actor: The name of the user or API key that caused the situation, for example by pausing the queue.
         at: When the situation began, for example when the queue was paused.
         detail: Further details, such as the last error or why the job was held.
         remedy: A CLI command that would unblock the job, if there is one.
-        key: The key of the limit or sequence, the group, the signal, or the paused pattern that is involved.
+        key: Depending on `code`, the job's limit key, its sequence key, its group, the signal that it is
+            waiting for, or the pattern that has paused its queue.
     """
 
     code: WaitCode
@@ -331,8 +337,9 @@ class QueueInfo:
         held: The number of jobs that are held for approval.
         completed: The number of completed jobs that are still stored.
         dead: The number of dead jobs that are still stored.
-        scheduled: The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until
-            a step finishes.
+        scheduled: The number of jobs in the state `scheduled`. This includes the jobs that are waiting for
+            their scheduled time, which the `delayed` field counts. It also includes jobs that are waiting for
+            one of their steps, such as a sleep or a child job.
         retrying: The number of jobs that are waiting to be retried.
         cancelled: The number of cancelled jobs that are still stored.
         enqueued: The total number of stored jobs in all states.
@@ -488,8 +495,8 @@ class WaitingStep:
         queue: The name of the queue.
         step: The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a
             slash. For example, `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search
-            for these jobs. If a queue has more than 1,000 patterns, the rest are combined in entries whose
-            `step` is empty.
+            for these jobs. Corvo lists up to 1,000 different step patterns per queue. Jobs that wait at any
+            other step are counted in entries whose `step` is empty.
         waiting_for: What the step is waiting for.
         jobs: The number of jobs that are waiting at the step.
         longest_wait: The longest time that one of these jobs has waited since its step started in seconds.
@@ -661,8 +668,8 @@ class ClusterStatus:
         applied_total: The number of commands that this node has applied since it started.
         overload_total: The number of requests that this node has rejected because too many writes were
             waiting.
-        state_hash: A hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at
-            the same `applied_index`.
+        state_hash: A hexadecimal checksum for verifying that the nodes have applied the same changes to
+            their data. Healthy nodes have the same hash at the same `applied_index`.
         snapshot: Details of this node's snapshots.
         nodes: The nodes in the cluster.
         live_jobs: The number of unfinished jobs.
@@ -679,14 +686,15 @@ class ClusterStatus:
             It covers the last 30 to 60 seconds, is accurate to about 10%, and is 0 if there were no writes.
         backup_at: When the most recent backup of any node was completed. It is not set if no backup is
             known.
-        engine_level: The version of the job-processing rules that the cluster currently uses. During an
-            upgrade, the level rises 10 minutes after every node supports a higher level, and it never falls.
-            With several shards, this is the lowest level of any shard.
+        engine_level: The cluster's engine level, a version number that determines which of Corvo's features
+            are turned on. During an upgrade, the level rises 10 minutes after every node supports a higher
+            level, and it never falls. With several shards, this is the lowest level of any shard.
         disk_usage: What uses the space in this node's data directory, for all shards together. It is
             returned only if you have access to all queues in the `default` namespace.
-        default_retention: The retention flags that are in effect. If the nodes have different flags, the
-            values that keep the most jobs apply. The durations apply to queues that do not set their own, and
-            `max_bytes` limits the finished jobs of all queues together.
+        default_retention: How long the cluster keeps finished jobs and how much disk space they may use, as
+            set by the server's flags. If the nodes have different flags, the values that keep the most jobs
+            apply. The durations apply to queues that do not set their own, and `max_bytes` limits the finished
+            jobs of all queues together.
         setting_differences: The flags that should be equal on all nodes, but are not. They are returned only
             if you have access to all queues in the `default` namespace.
     """
@@ -910,8 +918,8 @@ def decode_node_info(message: cluster_pb2.ClusterNode) -> NodeInfo:
 
 @dataclass(frozen=True, slots=True)
 class ArchiveStatus:
-    """The result of a node's background check of its archive. If damage has destroyed the boundaries between
-    several records, they count as one record.
+    """The result of a node's background check of its archive. The counts of records can be too low, because
+    neighbouring records count as one if damage has destroyed the boundaries between them.
 
     Attributes:
         damaged_records: The number of damaged records that the node has not repaired yet, for example
@@ -922,7 +930,8 @@ class ArchiveStatus:
         repaired_records: The number of records that the node has repaired since it started.
         checked_at: When the node last finished reading its whole archive. After the node starts, it is not
             set until the first check has finished.
-        problem: Why a repair or the latest check has not succeeded.
+        problem: The error that kept the node from repairing damaged records, or from checking its archive
+            for damage. It is empty if there is no such error.
     """
 
     damaged_records: int
@@ -1003,7 +1012,8 @@ class SearchIndexStatus:
         state: The state of the search index: `ready`, `rebuilding`, `failed` or `off`. The server rebuilds a
             failed index automatically.
         async_: True if writes return without waiting for the search index to be updated.
-        queued: The number of log entries that have been sent to the search index.
+        queued: The total number of Raft log entries sent to the search index, including those that it has
+            already processed. For the backlog, see `lag`.
         applied: The number of log entries that the search index has processed.
         lag: The number of log entries that the search index has yet to process.
         queue_depth: The number of changed jobs and queues that are waiting in memory to be indexed.
@@ -1110,11 +1120,13 @@ class DiskUsage:
     seconds old.
 
     Attributes:
-        unfinished_bytes: The large payloads, checkpoints and results of unfinished jobs.
+        unfinished_bytes: The bytes used by the large payloads, checkpoints and results (1 KiB or more) of
+            unfinished jobs.
         finished_bytes: Finished jobs whose retention has not expired.
         reclaimable_bytes: Deleted and expired jobs whose space has not been reclaimed yet.
         log_bytes: The Raft log.
-        snapshot_bytes: The snapshots, which contain the unfinished jobs without their large values.
+        snapshot_bytes: The bytes used by snapshots. A snapshot contains the unfinished jobs, without the
+            data that `unfinished_bytes` counts.
         search_index_bytes: The search index.
         reserved_bytes: Space that is set aside, so that jobs can still finish when the disk is full.
     """
@@ -1142,8 +1154,8 @@ def decode_disk_usage(message: cluster_pb2.DiskUsage) -> DiskUsage:
 
 @dataclass(frozen=True, slots=True)
 class SettingDifference:
-    """A server flag whose value differs between a cluster's nodes. It can also be a retention flag that has been
-    removed from every node, in which case its last value still applies.
+    """A server flag whose value differs between a cluster's nodes. A retention flag is also reported if you have
+    removed it from every node and the cluster still uses its last value.
 
     Attributes:
         flag: The name of the flag without its leading dashes, such as `retention-dead`.
@@ -1728,7 +1740,8 @@ class JobFilter:
         queue: Matches jobs in this queue.
         state: Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`,
             `completed`, `dead` or `cancelled`.
-        priority: Matches jobs with this priority: `critical`, `high`, `normal`, or a digit from `3` to `9`.
+        priority: Matches jobs with this priority. From highest to lowest, the priorities are `critical`,
+            `high`, `normal`, and the digits `3` to `9`.
         tags: Matches jobs that have all of these tags with these values. Numbers are compared by value. Use
             a dot in the name to match a nested field, as in `customer.id`.
         payload_contains: Matches jobs whose payload contains this text. ASCII letters match in either case,
@@ -2232,8 +2245,8 @@ class FoundJob:
         hold_reason: Why the job was held for approval. It is empty if the job was not held.
         held_at: When the job was held for approval. It is set only while the job is held.
         cost_usd: The total cost that workers have reported for the job, in US dollars.
-        agent: The limits, current iteration and cost of an agent job, except for `iteration_timeout`. This
-            field is not set for other jobs.
+        agent: The limits, current iteration and cost of an agent job. The limit `iteration_timeout` is left
+            out. For jobs that are not agent jobs, `agent` is not set.
         flow: The job's limits, group and sequence, if it has any.
         holds: The job's holds, newest first, except that a question comes last. It is empty unless the job
             is held.
@@ -2354,7 +2367,8 @@ def decode_agent_position(message: worker_pb2.AgentState) -> AgentPosition:
 
 @dataclass(frozen=True, slots=True)
 class HoldInfo:
-    """One reason why a job may not run. A job can have several holds, and runs when all of them have ended.
+    """A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and
+    runs when all of them have ended.
 
     Attributes:
         id: The hold's ID, which starts with `hold_`. Pass it when you approve or reject the hold. A hold
@@ -2364,8 +2378,8 @@ class HoldInfo:
         reason: The question, or the reason for the hold. It can be empty.
         step: The name of the step, for the kinds `question` and `reservation`.
         policy: The name of the approval policy, for the kind `policy`.
-        amount_usd: The amount in US dollars that an approval lets the step reserve, for the kind
-            `reservation`.
+        amount_usd: How many US dollars the step wants to set aside for its cost. Approving the hold allows
+            this amount. It is set only if `kind` is `reservation`.
         created_at: When the hold began.
     """
 
@@ -2399,10 +2413,12 @@ class BudgetInfo:
     day, until you raise the limit, or until a person approves them. With `reject`, the fetch fails. With
     `alert_only`, Corvo only emits an event.
 
-    The per-job limit applies to the total cost of one job. If a heartbeat takes a job over the limit, `hold`
-    holds the job and `reject` cancels it. If an acknowledgement would exceed the limit, `reject` rejects the
-    acknowledgement. If a queue's average cost per acknowledgement exceeds the per-job limit, Corvo treats the
-    queue as if it had reached its daily limit.
+    The per-job limit applies to the total cost of one job. A worker can report cost in a heartbeat, and that
+    cost can take a running job over the limit. The job is then held if `on_exceed` is `hold`, and cancelled if
+    it is `reject`. With `reject`, an acknowledgement whose cost would exceed the limit fails, and the job stays
+    active. Corvo also compares the per-job limit with the average cost that a queue's acknowledgements have
+    reported. While that average is above the limit, `on_exceed` applies to new fetches from the queue, as it
+    does at the daily limit.
 
     Attributes:
         id: The budget's ID, which starts with `budget_`.
@@ -2632,8 +2648,9 @@ class BulkGroup:
         queue: The queue that the jobs are in.
         state: The state that the jobs are in.
         count: The number of jobs in the group.
-        hold_kind: The kind of the first hold that these jobs list. An approval or rejection would apply to
-            that hold. The field is empty unless the jobs are held.
+        hold_kind: Why these jobs are held, such as `budget`. If a job has several holds, this is the kind of
+            the first entry in its `holds`. An approval or rejection would apply to that hold. The field is empty
+            unless the jobs are held.
         suspended: True if the jobs are suspended until a step finishes.
     """
 
@@ -2724,10 +2741,13 @@ class BulkItemOutcome:
 
     Attributes:
         job_id: The ID of the job.
-        outcome: `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that
-            was skipped has `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means
-            that the job has steps and has completed, rolled back, or compensated for a failure or cancellation.
-            Retry such a job individually with `from_step` or `from_start`.
+        outcome: `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other
+            value says why the job was skipped. `not_found` means that the job no longer exists, `wrong_state`
+            that its state does not allow the action or that it changed after it was selected, and `refused` that
+            the action failed with another error. `needs_from_step` means that you must choose where the job
+            restarts, so retry it individually with `from_step` or `from_start`. This applies to a job with steps
+            that has completed, has been rolled back, or has run steps to compensate for a failure or
+            cancellation.
     """
 
     job_id: str
@@ -2838,13 +2858,15 @@ class LimitInfo:
         queues: The queues whose jobs can use the limit.
         concurrency: The most units that the running jobs of one key can use at once. A job uses one unit
             unless it sets a cost. The value 0 means no concurrency limit.
-        rate: The units that the jobs of one key can use per period, charged when a job starts. The value 0
-            means no rate limit.
+        rate: How many jobs with the same key can start per period. A job that sets a cost counts as that
+            many jobs. The value 0 means no rate limit.
         period: The period of `rate` in seconds.
-        burst: The most units that an idle key can save up and then use at once.
+        burst: How many jobs with the same key can start at once after an idle period. Costs count as they do
+            for `rate`.
         units_used: The units that running jobs are using, summed over all keys.
         pending: The number of pending jobs that use the limit.
-        open_keys: The number of keys that are in use and let jobs start.
+        open_keys: The number of keys that are neither paused nor at their concurrency or rate limit. It
+            counts only keys that `limits.keys` can list, such as those with unfinished jobs.
         full_keys: The number of keys that are at their concurrency or rate limit.
         paused_keys: The number of keys that are paused.
         starts: The number of attempts that have started under the limit since it was created.
@@ -2896,17 +2918,18 @@ class LimitKeyInfo:
         state: Whether the key lets jobs start.
         concurrency: The most units that the running jobs of this key can use at once. A job uses one unit
             unless it sets a cost. The value 0 means no concurrency limit.
-        rate: The units that the jobs of this key can use per period, charged when a job starts. The value 0
-            means no rate limit.
+        rate: How many jobs with this key can start per period. A job that sets a cost counts as that many
+            jobs. The value 0 means no rate limit.
         period: The period of `rate` in seconds.
-        burst: The most units that an idle key can save up and then use at once.
+        burst: How many jobs with the same key can start at once after an idle period. Costs count as they do
+            for `rate`.
         overridden: True if the key has its own capacity from `limits.set_key`.
         units_used: The units that the key's running jobs are using.
         pending: The number of pending jobs that use the key.
         opens_at: When the key lets jobs start again, if it is waiting for its rate limit or for a pause to
             expire.
         holders: Up to 10 of the running jobs that use the key.
-        own: The values that were sent to `limits.set_key`, if the key has its own capacity.
+        own: The concurrency and rate settings that you gave this key with `limits.set_key`, if any.
     """
 
     key: str
@@ -2942,7 +2965,7 @@ def decode_limit_key_info(message: limit_pb2.LimitKey) -> LimitKeyInfo:
 
 @dataclass(frozen=True, slots=True)
 class LimitHolder:
-    """A running job that uses a key.
+    """A running job that counts against one key of a limit, such as one customer's key.
 
     Attributes:
         job_id: The ID of the job.
@@ -2968,13 +2991,15 @@ def decode_limit_holder(message: limit_pb2.LimitHolder) -> LimitHolder:
 
 @dataclass(frozen=True, slots=True)
 class LimitOverride:
-    """The values that one key overrides. The key takes all other values from the limit.
+    """The concurrency and rate settings that `limits.set_key` has given to one key of a limit. The key takes all
+    other values from the limit.
 
     Attributes:
         concurrency: The key's concurrency limit in units, or 0 for no concurrency limit.
         rate: The key's rate limit in units per period, or 0 for no rate limit.
         period: The period of `rate` in seconds.
-        burst: The most units that the key can save up and then use at once.
+        burst: How many of the key's jobs can start at once after an idle period. Costs count as they do for
+            `rate`.
     """
 
     concurrency: int | None
@@ -2998,7 +3023,8 @@ class LimitKeys:
 
     Attributes:
         keys: The keys, starting with the one that has the most pending jobs.
-        sampled: True if the limit has so many keys that only some of them were ranked.
+        sampled: True if the limit has more than 10,000 keys. Corvo then examines only 10,000 of them, so the
+            list may miss keys that have many pending jobs.
     """
 
     keys: list[LimitKeyInfo]
@@ -3087,9 +3113,9 @@ class StatsPoint:
         scheduled: The number of scheduled jobs at the start of the interval. It is set only if you request a
             single queue.
         wait: A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one
-            bucket of `bounds_ms`.
-        run: A histogram of how long attempts ran. Each entry is the number of attempts in one bucket of
-            `bounds_ms`.
+            bucket. The response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
+        run: A histogram of how long attempts ran. Each entry is the number of attempts in one bucket. The
+            response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
     """
 
     at: datetime | None
@@ -3187,7 +3213,8 @@ class ErrorComparison:
     """What distinguishes the jobs of an error group from completed jobs.
 
     Attributes:
-        facts: Up to 20 values that are more common among the failed jobs, largest difference first.
+        facts: Up to 20 tag values, payload values or priorities that are more common among failed jobs than
+            among completed jobs, largest difference first.
         failed: The number of failed jobs that were compared.
         completed: The number of completed jobs that were compared.
     """
@@ -3207,13 +3234,13 @@ def decode_error_comparison(message: stats_pb2.CompareErrorGroupResponse) -> Err
 
 @dataclass(frozen=True, slots=True)
 class ErrorFact:
-    """A field value that is more common among failed jobs than among completed jobs.
+    """A tag value, payload value or priority that is more common among failed jobs than among completed jobs.
 
     Attributes:
         name: The field's name: `tags.KEY`, `payload.PATH` or `priority`.
         value: The field's value, as a string.
-        failed: The fraction of the failed jobs that have this value, from 0 to 1.
-        completed: The fraction of the completed jobs that have this value, from 0 to 1.
+        failed: The fraction of the failed jobs in which the field has this value, from 0 to 1.
+        completed: The fraction of the completed jobs in which the field has this value, from 0 to 1.
     """
 
     name: str
@@ -3241,10 +3268,10 @@ class NamespaceInfo:
         rate_limit: The rate limits for each API key in the namespace. If this field is not set, the server's
             default limits apply.
         memory_bytes: The memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If
-            there are several namespaces, a namespace cannot enqueue jobs while it uses more memory than the
-            server has free.
-        shard: The number of the shard that stores the namespace, starting at 0. It is not set if the server
-            has only one shard.
+            the server has several namespaces, it rejects this namespace's new jobs while this number exceeds the
+            server's free memory for jobs. One namespace can therefore fill at most about half of `--max-memory`.
+        shard: The shard that stores the namespace. Shards are numbered from 0. The field is not set if the
+            server has only one shard.
         leader_id: The name of the node that leads the namespace's shard. It is empty if the server has only
             one shard, or if the shard has no leader.
     """
@@ -3653,7 +3680,8 @@ class WebhookDelivery:
         type: The event's type, such as `completed`.
         job_id: The ID of the job that the event is about. It is empty if the event is not about a single
             job.
-        queue: The queue that the event is about, as it is named in the delivery.
+        queue: The queue that the event is about. As in the request that the webhook receives, the name has
+            no prefix for the webhook's own namespace.
         at: When the event happened.
         state: `pending` if Corvo is still trying to deliver the event, or `dead` if every attempt has
             failed.
@@ -3736,7 +3764,7 @@ def decode_job_batch(message: worker_pb2.JobBatch) -> JobBatch:
 
 @dataclass(frozen=True, slots=True)
 class BatchCounts:
-    """How the jobs of a batch had ended when the batch completed.
+    """The number of a batch's jobs with each outcome, counted when the batch completed.
 
     Attributes:
         total: The number of jobs in the batch.
@@ -3856,8 +3884,8 @@ class JobInfo(Generic[Result]):
             is one.
         suspended: True while the job is waiting for its steps, such as a sleep or a child job, without
             occupying a worker.
-        holds: The job's holds, newest first, except that a question comes last. A finished job lists the
-            holds that still need a decision. They apply again if you retry the job.
+        holds: The job's holds, newest first, except that a question comes last. A finished job keeps the
+            holds that still need a reviewer's approval, so that they apply again if you retry the job.
         cancelling: True if the job has been asked to cancel or is rolling back, and has yet to finish
             undoing its steps.
         idempotency_key: The job's idempotency key, if it has one.

@@ -65,7 +65,7 @@ type BulkServiceClient interface {
 	PreviewBulk(context.Context, *connect.Request[v1.PreviewBulkRequest]) (*connect.Response[v1.PreviewBulkResponse], error)
 	// Returns the status and progress of a background task.
 	GetBulkTask(context.Context, *connect.Request[v1.GetBulkTaskRequest]) (*connect.Response[v1.GetBulkTaskResponse], error)
-	// Returns the background tasks that are running or finished within the last day, newest first.
+	// Returns the background tasks that are still running or that finished within the last day, newest first.
 	ListBulkTasks(context.Context, *connect.Request[v1.ListBulkTasksRequest]) (*connect.Response[v1.ListBulkTasksResponse], error)
 	// Returns what a background task did to each of its jobs, oldest job first.
 	ListBulkItems(context.Context, *connect.Request[v1.ListBulkItemsRequest]) (*connect.Response[v1.ListBulkItemsResponse], error)
@@ -192,7 +192,7 @@ type BulkServiceHandler interface {
 	PreviewBulk(context.Context, *connect.Request[v1.PreviewBulkRequest]) (*connect.Response[v1.PreviewBulkResponse], error)
 	// Returns the status and progress of a background task.
 	GetBulkTask(context.Context, *connect.Request[v1.GetBulkTaskRequest]) (*connect.Response[v1.GetBulkTaskResponse], error)
-	// Returns the background tasks that are running or finished within the last day, newest first.
+	// Returns the background tasks that are still running or that finished within the last day, newest first.
 	ListBulkTasks(context.Context, *connect.Request[v1.ListBulkTasksRequest]) (*connect.Response[v1.ListBulkTasksResponse], error)
 	// Returns what a background task did to each of its jobs, oldest job first.
 	ListBulkItems(context.Context, *connect.Request[v1.ListBulkItemsRequest]) (*connect.Response[v1.ListBulkItemsResponse], error)

@@ -76,11 +76,13 @@ type LimitServiceClient interface {
 	SetLimitKey(context.Context, *connect.Request[v1.SetLimitKeyRequest]) (*connect.Response[v1.SetLimitKeyResponse], error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *connect.Request[v1.PauseLimitKeyRequest]) (*connect.Response[v1.PauseLimitKeyResponse], error)
-	// Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-	// rate limit, so the next job can start immediately.
+	// Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+	// example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+	// immediately.
 	ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+	// rate limit.
 	ListLimitKeys(context.Context, *connect.Request[v1.ListLimitKeysRequest]) (*connect.Response[v1.ListLimitKeysResponse], error)
 }
 
@@ -219,11 +221,13 @@ type LimitServiceHandler interface {
 	SetLimitKey(context.Context, *connect.Request[v1.SetLimitKeyRequest]) (*connect.Response[v1.SetLimitKeyResponse], error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *connect.Request[v1.PauseLimitKeyRequest]) (*connect.Response[v1.PauseLimitKeyResponse], error)
-	// Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-	// rate limit, so the next job can start immediately.
+	// Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+	// example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+	// immediately.
 	ResumeLimitKey(context.Context, *connect.Request[v1.ResumeLimitKeyRequest]) (*connect.Response[v1.ResumeLimitKeyResponse], error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+	// rate limit.
 	ListLimitKeys(context.Context, *connect.Request[v1.ListLimitKeysRequest]) (*connect.Response[v1.ListLimitKeysResponse], error)
 }
 

@@ -112,8 +112,8 @@ type QueueServiceClient interface {
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(context.Context, *connect.Request[v1.SetConcurrencyRequest]) (*connect.Response[v1.SetConcurrencyResponse], error)
 	// Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
-	// of steps or jobs created by schedules.
+	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next job of a chain,
+	// child jobs that a workflow starts, or jobs that a schedule creates.
 	SetDepthLimit(context.Context, *connect.Request[v1.SetDepthLimitRequest]) (*connect.Response[v1.SetDepthLimitResponse], error)
 	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
 	// that wakes up does not count as another start.
@@ -388,8 +388,8 @@ type QueueServiceHandler interface {
 	// Sets a queue's concurrency limit, which caps how many of its jobs can run at once across all workers.
 	SetConcurrency(context.Context, *connect.Request[v1.SetConcurrencyRequest]) (*connect.Response[v1.SetConcurrencyResponse], error)
 	// Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
-	// of steps or jobs created by schedules.
+	// fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next job of a chain,
+	// child jobs that a workflow starts, or jobs that a schedule creates.
 	SetDepthLimit(context.Context, *connect.Request[v1.SetDepthLimitRequest]) (*connect.Response[v1.SetDepthLimitResponse], error)
 	// Sets a queue's rate limit, which caps how many of its jobs can start within a sliding time window. A suspended job
 	// that wakes up does not count as another start.

@@ -79,8 +79,8 @@ type ScheduleServiceClient interface {
 	// `repeat_after_ms`. The schedules keep running if no worker declares them.
 	//
 	// During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-	// most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
-	// and no worker has declared the newer version.
+	// most recently wins. If you roll back the deploy, the older version takes effect again after a minute. During that
+	// minute, workers must keep declaring the older version, and none may declare the newer one.
 	DeclareSchedules(context.Context, *connect.Request[v1.DeclareSchedulesRequest]) (*connect.Response[v1.DeclareSchedulesResponse], error)
 	// Deletes a schedule set and all of its schedules, for example after you retire an application. Jobs that the
 	// schedules have already created are not affected. If a worker still declares the set, the set is created again.
@@ -257,8 +257,8 @@ type ScheduleServiceHandler interface {
 	// `repeat_after_ms`. The schedules keep running if no worker declares them.
 	//
 	// During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-	// most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
-	// and no worker has declared the newer version.
+	// most recently wins. If you roll back the deploy, the older version takes effect again after a minute. During that
+	// minute, workers must keep declaring the older version, and none may declare the newer one.
 	DeclareSchedules(context.Context, *connect.Request[v1.DeclareSchedulesRequest]) (*connect.Response[v1.DeclareSchedulesResponse], error)
 	// Deletes a schedule set and all of its schedules, for example after you retire an application. Jobs that the
 	// schedules have already created are not affected. If a worker still declares the set, the set is created again.

@@ -58,14 +58,14 @@ type SchedulingServiceClient interface {
 	// default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
 	SetGroupWeight(context.Context, *connect.Request[v1.SetGroupWeightRequest]) (*connect.Response[v1.SetGroupWeightResponse], error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
-	// or jobs created by schedules.
+	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a chain, child
+	// jobs that a workflow starts, or jobs that a schedule creates.
 	SetGroupDepthLimit(context.Context, *connect.Request[v1.SetGroupDepthLimitRequest]) (*connect.Response[v1.SetGroupDepthLimitResponse], error)
 	// Turns on priority ageing, so that a stream of urgent jobs cannot starve the other jobs of a queue. A job that has
 	// waited for the ageing time ranks like a new job of the next higher priority.
 	SetAgeing(context.Context, *connect.Request[v1.SetAgeingRequest]) (*connect.Response[v1.SetAgeingResponse], error)
 	// Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
-	// while it has unfinished jobs or its own weight.
+	// while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the default.
 	ListGroups(context.Context, *connect.Request[v1.ListGroupsRequest]) (*connect.Response[v1.ListGroupsResponse], error)
 	// Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
 	// queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.
@@ -158,14 +158,14 @@ type SchedulingServiceHandler interface {
 	// default weight of 1, while both have jobs waiting. The change also applies to jobs that are already waiting.
 	SetGroupWeight(context.Context, *connect.Request[v1.SetGroupWeightRequest]) (*connect.Response[v1.SetGroupWeightResponse], error)
 	// Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
-	// or jobs created by schedules.
+	// enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a chain, child
+	// jobs that a workflow starts, or jobs that a schedule creates.
 	SetGroupDepthLimit(context.Context, *connect.Request[v1.SetGroupDepthLimitRequest]) (*connect.Response[v1.SetGroupDepthLimitResponse], error)
 	// Turns on priority ageing, so that a stream of urgent jobs cannot starve the other jobs of a queue. A job that has
 	// waited for the ageing time ranks like a new job of the next higher priority.
 	SetAgeing(context.Context, *connect.Request[v1.SetAgeingRequest]) (*connect.Response[v1.SetAgeingResponse], error)
 	// Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
-	// while it has unfinished jobs or its own weight.
+	// while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the default.
 	ListGroups(context.Context, *connect.Request[v1.ListGroupsRequest]) (*connect.Response[v1.ListGroupsResponse], error)
 	// Returns how many jobs are running or could start right now. Scale your workers on this figure instead of the
 	// queue's length. It leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit.

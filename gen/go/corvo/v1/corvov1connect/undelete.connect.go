@@ -45,10 +45,11 @@ const (
 
 // UndeleteServiceClient is a client for the corvo.v1.UndeleteService service.
 type UndeleteServiceClient interface {
-	// Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+	// Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+	// cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
 	FindMissingJobs(context.Context, *connect.Request[v1.FindMissingJobsRequest]) (*connect.Response[v1.FindMissingJobsResponse], error)
-	// Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-	// is still removing the jobs of a cleared queue.
+	// Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+	// `OVERLOADED` while the server is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *connect.Request[v1.UndeleteJobsRequest]) (*connect.Response[v1.UndeleteJobsResponse], error)
 }
 
@@ -97,10 +98,11 @@ func (c *undeleteServiceClient) UndeleteJobs(ctx context.Context, req *connect.R
 
 // UndeleteServiceHandler is an implementation of the corvo.v1.UndeleteService service.
 type UndeleteServiceHandler interface {
-	// Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+	// Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+	// cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
 	FindMissingJobs(context.Context, *connect.Request[v1.FindMissingJobsRequest]) (*connect.Response[v1.FindMissingJobsResponse], error)
-	// Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-	// is still removing the jobs of a cleared queue.
+	// Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+	// `OVERLOADED` while the server is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *connect.Request[v1.UndeleteJobsRequest]) (*connect.Response[v1.UndeleteJobsResponse], error)
 }
 

@@ -48,7 +48,7 @@ type BulkServiceClient interface {
 	PreviewBulk(ctx context.Context, in *PreviewBulkRequest, opts ...grpc.CallOption) (*PreviewBulkResponse, error)
 	// Returns the status and progress of a background task.
 	GetBulkTask(ctx context.Context, in *GetBulkTaskRequest, opts ...grpc.CallOption) (*GetBulkTaskResponse, error)
-	// Returns the background tasks that are running or finished within the last day, newest first.
+	// Returns the background tasks that are still running or that finished within the last day, newest first.
 	ListBulkTasks(ctx context.Context, in *ListBulkTasksRequest, opts ...grpc.CallOption) (*ListBulkTasksResponse, error)
 	// Returns what a background task did to each of its jobs, oldest job first.
 	ListBulkItems(ctx context.Context, in *ListBulkItemsRequest, opts ...grpc.CallOption) (*ListBulkItemsResponse, error)
@@ -162,7 +162,7 @@ type BulkServiceServer interface {
 	PreviewBulk(context.Context, *PreviewBulkRequest) (*PreviewBulkResponse, error)
 	// Returns the status and progress of a background task.
 	GetBulkTask(context.Context, *GetBulkTaskRequest) (*GetBulkTaskResponse, error)
-	// Returns the background tasks that are running or finished within the last day, newest first.
+	// Returns the background tasks that are still running or that finished within the last day, newest first.
 	ListBulkTasks(context.Context, *ListBulkTasksRequest) (*ListBulkTasksResponse, error)
 	// Returns what a background task did to each of its jobs, oldest job first.
 	ListBulkItems(context.Context, *ListBulkItemsRequest) (*ListBulkItemsResponse, error)

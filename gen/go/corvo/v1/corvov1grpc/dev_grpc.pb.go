@@ -32,8 +32,8 @@ const (
 //
 // Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
 // wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-// budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-// requests with `WRONG_STATE`.
+// budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+// without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
 type DevServiceClient interface {
 	// Advances the virtual clock. The clock stops at each timer along the way, so that everything happens in the right
 	// order. Before each stop, the server waits until workers are idle. If they are still busy after 5 seconds, the
@@ -66,8 +66,8 @@ func (c *devServiceClient) AdvanceClock(ctx context.Context, in *AdvanceClockReq
 //
 // Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
 // wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
-// budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
-// requests with `WRONG_STATE`.
+// budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+// without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
 type DevServiceServer interface {
 	// Advances the virtual clock. The clock stops at each timer along the way, so that everything happens in the right
 	// order. Before each stop, the server waits until workers are idle. If they are still busy after 5 seconds, the

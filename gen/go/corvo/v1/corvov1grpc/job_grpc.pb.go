@@ -53,25 +53,28 @@ type JobServiceClient interface {
 	// scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
 	// `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
 	// if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
-	// approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
-	// detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
-	// If the job has steps, `PreviewRetry` tells you which of them will run again.
+	// approval, is held again. Steps that called child jobs resume the same children. You can retry a finished child job
+	// that is not detached only if it is dead or cancelled. Its parent must still be waiting for it, or be suspended
+	// without having acted on its failure. Otherwise the request fails with `WRONG_STATE`, unless the retry only
+	// continues to undo the child's steps. You cannot retry such a child at all while its parent has a hold other than a
+	// question. If the job has steps, `PreviewRetry` tells you which of them will run again.
 	RetryJob(ctx context.Context, in *RetryJobRequest, opts ...grpc.CallOption) (*RetryJobResponse, error)
-	// Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
-	// budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
-	// latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
-	// you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
-	// cancellation without `force` under any hold, but its handler runs only when the hold has ended.
+	// Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a step's
+	// question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is running, its worker
+	// finds out with the next heartbeat at the latest. If the job has recorded steps, its handler first gets the chance
+	// to undo their work, for example to refund a charge. The job stays unfinished until then, unless you set `force`.
+	// Without `force`, running step functions are not interrupted. A job with recorded steps can be cancelled whatever is
+	// holding it, provided that you do not set `force`. Its handler can undo the steps only after the hold has ended.
 	CancelJob(ctx context.Context, in *CancelJobRequest, opts ...grpc.CallOption) (*CancelJobResponse, error)
-	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
-	// has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
-	// approval policy.
+	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job is already
+	// held for review, for example by another operator or an approval policy. You can still hold a job that is held only
+	// by a budget, by a step's question, or because it failed in a sequence.
 	HoldJob(ctx context.Context, in *HoldJobRequest, opts ...grpc.CallOption) (*HoldJobResponse, error)
 	// Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
 	ApproveJob(ctx context.Context, in *ApproveJobRequest, opts ...grpc.CallOption) (*ApproveJobResponse, error)
 	// Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-	// with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
-	// that answer.
+	// with a new payload, a new checkpoint or a note for the worker. If the job is held because one of its steps has
+	// asked a person a question, rejecting answers no, and the job continues.
 	RejectJob(ctx context.Context, in *RejectJobRequest, opts ...grpc.CallOption) (*RejectJobResponse, error)
 	// Moves a job to the back of another queue, without changing its state.
 	MoveJob(ctx context.Context, in *MoveJobRequest, opts ...grpc.CallOption) (*MoveJobResponse, error)
@@ -220,25 +223,28 @@ type JobServiceServer interface {
 	// scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
 	// `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
 	// if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
-	// approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
-	// detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
-	// If the job has steps, `PreviewRetry` tells you which of them will run again.
+	// approval, is held again. Steps that called child jobs resume the same children. You can retry a finished child job
+	// that is not detached only if it is dead or cancelled. Its parent must still be waiting for it, or be suspended
+	// without having acted on its failure. Otherwise the request fails with `WRONG_STATE`, unless the retry only
+	// continues to undo the child's steps. You cannot retry such a child at all while its parent has a hold other than a
+	// question. If the job has steps, `PreviewRetry` tells you which of them will run again.
 	RetryJob(context.Context, *RetryJobRequest) (*RetryJobResponse, error)
-	// Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
-	// budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
-	// latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
-	// you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
-	// cancellation without `force` under any hold, but its handler runs only when the hold has ended.
+	// Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a step's
+	// question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is running, its worker
+	// finds out with the next heartbeat at the latest. If the job has recorded steps, its handler first gets the chance
+	// to undo their work, for example to refund a charge. The job stays unfinished until then, unless you set `force`.
+	// Without `force`, running step functions are not interrupted. A job with recorded steps can be cancelled whatever is
+	// holding it, provided that you do not set `force`. Its handler can undo the steps only after the hold has ended.
 	CancelJob(context.Context, *CancelJobRequest) (*CancelJobResponse, error)
-	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
-	// has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
-	// approval policy.
+	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job is already
+	// held for review, for example by another operator or an approval policy. You can still hold a job that is held only
+	// by a budget, by a step's question, or because it failed in a sequence.
 	HoldJob(context.Context, *HoldJobRequest) (*HoldJobResponse, error)
 	// Approves one hold of a job, or answers one of its questions with yes. The job runs when it has no holds left.
 	ApproveJob(context.Context, *ApproveJobRequest) (*ApproveJobResponse, error)
 	// Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-	// with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
-	// that answer.
+	// with a new payload, a new checkpoint or a note for the worker. If the job is held because one of its steps has
+	// asked a person a question, rejecting answers no, and the job continues.
 	RejectJob(context.Context, *RejectJobRequest) (*RejectJobResponse, error)
 	// Moves a job to the back of another queue, without changing its state.
 	MoveJob(context.Context, *MoveJobRequest) (*MoveJobResponse, error)

@@ -57,11 +57,13 @@ type LimitServiceClient interface {
 	SetLimitKey(ctx context.Context, in *SetLimitKeyRequest, opts ...grpc.CallOption) (*SetLimitKeyResponse, error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(ctx context.Context, in *PauseLimitKeyRequest, opts ...grpc.CallOption) (*PauseLimitKeyResponse, error)
-	// Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-	// rate limit, so the next job can start immediately.
+	// Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+	// example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+	// immediately.
 	ResumeLimitKey(ctx context.Context, in *ResumeLimitKeyRequest, opts ...grpc.CallOption) (*ResumeLimitKeyResponse, error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+	// rate limit.
 	ListLimitKeys(ctx context.Context, in *ListLimitKeysRequest, opts ...grpc.CallOption) (*ListLimitKeysResponse, error)
 }
 
@@ -177,11 +179,13 @@ type LimitServiceServer interface {
 	SetLimitKey(context.Context, *SetLimitKeyRequest) (*SetLimitKeyResponse, error)
 	// Pauses one key of a limit, so that none of its jobs start. Running jobs continue.
 	PauseLimitKey(context.Context, *PauseLimitKeyRequest) (*PauseLimitKeyResponse, error)
-	// Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-	// rate limit, so the next job can start immediately.
+	// Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+	// example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+	// immediately.
 	ResumeLimitKey(context.Context, *ResumeLimitKeyRequest) (*ResumeLimitKeyResponse, error)
 	// Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-	// has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+	// has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+	// rate limit.
 	ListLimitKeys(context.Context, *ListLimitKeysRequest) (*ListLimitKeysResponse, error)
 	mustEmbedUnimplementedLimitServiceServer()
 }

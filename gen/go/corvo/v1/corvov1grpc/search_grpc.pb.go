@@ -45,8 +45,8 @@ type SearchServiceClient interface {
 	// Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
 	// such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
 	// such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-	// reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
-	// (see `SetTextIndex`).
+	// reached. Word matching ignores case and accents. In a queue without a text index (see `SetTextIndex`), the search
+	// finds the same jobs but is slower, because it has to read their payloads.
 	SearchFulltext(ctx context.Context, in *SearchFulltextRequest, opts ...grpc.CallOption) (*SearchFulltextResponse, error)
 	// Rebuilds the search index from the stored jobs, and responds when it is done. Searches keep using the old index in
 	// the meantime. In a cluster, the index is rebuilt on the leader of your namespace's shard.
@@ -117,8 +117,8 @@ type SearchServiceServer interface {
 	// Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
 	// such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
 	// such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-	// reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
-	// (see `SetTextIndex`).
+	// reached. Word matching ignores case and accents. In a queue without a text index (see `SetTextIndex`), the search
+	// finds the same jobs but is slower, because it has to read their payloads.
 	SearchFulltext(context.Context, *SearchFulltextRequest) (*SearchFulltextResponse, error)
 	// Rebuilds the search index from the stored jobs, and responds when it is done. Searches keep using the old index in
 	// the meantime. In a cluster, the index is rebuilt on the leader of your namespace's shard.

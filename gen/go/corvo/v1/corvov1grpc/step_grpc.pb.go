@@ -47,11 +47,11 @@ type StepServiceClient interface {
 	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
 	// has not finished, the response is empty.
 	PreviewRetry(ctx context.Context, in *PreviewRetryRequest, opts ...grpc.CallOption) (*PreviewRetryResponse, error)
-	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
-	// waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
-	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
-	// job can keep up to 1,000 signals and 4 MiB under one name.
+	// Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
+	// several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
+	// gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
+	// signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
+	// `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
 	SignalJob(ctx context.Context, in *SignalJobRequest, opts ...grpc.CallOption) (*SignalJobResponse, error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
@@ -133,11 +133,11 @@ type StepServiceServer interface {
 	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
 	// has not finished, the response is empty.
 	PreviewRetry(context.Context, *PreviewRetryRequest) (*PreviewRetryResponse, error)
-	// Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
-	// waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
-	// is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-	// `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
-	// job can keep up to 1,000 signals and 4 MiB under one name.
+	// Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
+	// several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
+	// gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
+	// signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
+	// `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
 	SignalJob(context.Context, *SignalJobRequest) (*SignalJobResponse, error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.

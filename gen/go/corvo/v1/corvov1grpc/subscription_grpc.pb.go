@@ -42,7 +42,8 @@ const (
 // `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
 // subscription has a secret, notifications are signed in the same way as webhook deliveries.
 //
-// Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+// A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+// such a subscription, notifications stop until it has the permission again.
 type SubscriptionServiceClient interface {
 	// Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
 	// subscriptions of all namespaces.
@@ -127,7 +128,8 @@ func (c *subscriptionServiceClient) DeleteSubscription(ctx context.Context, in *
 // `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
 // subscription has a secret, notifications are signed in the same way as webhook deliveries.
 //
-// Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+// A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+// such a subscription, notifications stop until it has the permission again.
 type SubscriptionServiceServer interface {
 	// Returns your namespace's subscriptions, without their secrets. An admin of the `default` namespace sees the
 	// subscriptions of all namespaces.

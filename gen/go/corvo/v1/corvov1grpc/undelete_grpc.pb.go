@@ -35,10 +35,11 @@ const (
 // yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
 // and each request applies to a single namespace.
 type UndeleteServiceClient interface {
-	// Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+	// Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+	// cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
 	FindMissingJobs(ctx context.Context, in *FindMissingJobsRequest, opts ...grpc.CallOption) (*FindMissingJobsResponse, error)
-	// Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-	// is still removing the jobs of a cleared queue.
+	// Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+	// `OVERLOADED` while the server is still removing the jobs of a cleared queue.
 	UndeleteJobs(ctx context.Context, in *UndeleteJobsRequest, opts ...grpc.CallOption) (*UndeleteJobsResponse, error)
 }
 
@@ -78,10 +79,11 @@ func (c *undeleteServiceClient) UndeleteJobs(ctx context.Context, in *UndeleteJo
 // yourself, because only that command can read the jobs from a backup. Only an admin of the whole server may call them,
 // and each request applies to a single namespace.
 type UndeleteServiceServer interface {
-	// Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+	// Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+	// cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
 	FindMissingJobs(context.Context, *FindMissingJobsRequest) (*FindMissingJobsResponse, error)
-	// Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-	// is still removing the jobs of a cleared queue.
+	// Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+	// `OVERLOADED` while the server is still removing the jobs of a cleared queue.
 	UndeleteJobs(context.Context, *UndeleteJobsRequest) (*UndeleteJobsResponse, error)
 	mustEmbedUnimplementedUndeleteServiceServer()
 }

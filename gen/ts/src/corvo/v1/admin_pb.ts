@@ -215,8 +215,9 @@ export type ImportJobsRequest = Message<"corvo.v1.ImportJobsRequest"> & {
   namespace: string;
 
   /**
-   * Imports only the jobs that were in one of these states, and keeps the run times of scheduled jobs. If you omit this
-   * field, every job is enqueued to run immediately, including jobs that had already finished.
+   * Imports only the jobs that were in one of these states when they were exported. Setting this field also makes
+   * scheduled jobs keep their run times. If you omit this field, every job is enqueued to run immediately, including
+   * jobs that had already finished.
    *
    * @generated from field: repeated string state = 3;
    */
@@ -296,8 +297,8 @@ export type PurgeJobsRequest = Message<"corvo.v1.PurgeJobsRequest"> & {
   olderThan: string;
 
   /**
-   * Checks the request without executing it. You get the error that the real request would return, or else the numbers
-   * of jobs that it would delete because of their age.
+   * Checks the request without executing it. You get the error that the real request would return, or else a count of
+   * the completed, dead and cancelled jobs that are old enough to be deleted.
    *
    * @generated from field: bool validate_only = 190;
    */
@@ -362,7 +363,7 @@ export type CaptureProfileRequest = Message<"corvo.v1.CaptureProfileRequest"> & 
   kind: string;
 
   /**
-   * How many seconds to record, from 1 to 60. The default is 5. A snapshot ignores this field.
+   * How many seconds to record, from 1 to 60. The default is 5. This field is ignored if `kind` is `snapshot`.
    *
    * @generated from field: uint32 seconds = 2;
    */

@@ -154,8 +154,9 @@ export type ListIterationsRequest = Message<"corvo.v1.ListIterationsRequest"> & 
   jobId: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -357,8 +358,8 @@ export type ApprovalPolicy = Message<"corvo.v1.ApprovalPolicy"> & {
   createdAt?: Timestamp | undefined;
 
   /**
-   * Conditions on the job's tags, as a JSON object of tag names and string values. Each tag counts as a separate
-   * condition.
+   * Conditions on the job's tags, as a JSON object of tag names and string values. With the mode `all`, a job must have
+   * every listed tag. With `any`, one of them is enough.
    *
    * @generated from field: string tags_json = 100;
    */
@@ -408,8 +409,9 @@ export const ApprovalPolicySchema: GenMessage<ApprovalPolicy> = /*@__PURE__*/
  */
 export type ListApprovalPoliciesRequest = Message<"corvo.v1.ListApprovalPoliciesRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -501,8 +503,8 @@ export type SetApprovalPolicyRequest = Message<"corvo.v1.SetApprovalPolicyReques
   tagValue: string;
 
   /**
-   * Conditions on the job's tags, as a JSON object of up to 10 tag names and string values. Each tag counts as a
-   * separate condition.
+   * Conditions on the job's tags, as a JSON object of up to 10 tag names and string values. With the mode `all`, a job
+   * must have every listed tag. With `any`, one of them is enough.
    *
    * @generated from field: string tags_json = 100;
    */

@@ -25,8 +25,9 @@ export const file_corvo_v1_auth: GenFile = /*@__PURE__*/
  */
 export type GetAuthStatusRequest = Message<"corvo.v1.GetAuthStatusRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -82,8 +83,9 @@ export const GetAuthStatusResponseSchema: GenMessage<GetAuthStatusResponse> = /*
  */
 export type WhoAmIRequest = Message<"corvo.v1.WhoAmIRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -334,8 +336,9 @@ export const ApiKeySchema: GenMessage<ApiKey> = /*@__PURE__*/
  */
 export type ListApiKeysRequest = Message<"corvo.v1.ListApiKeysRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -415,7 +418,7 @@ export type SetApiKeyRequest = Message<"corvo.v1.SetApiKeyRequest"> & {
   role: string;
 
   /**
-   * Limits the key to certain queues. Use comma-separated patterns in which `*` matches any text, for example
+   * Limits the key to the queues that match these comma-separated patterns. A `*` matches any text, as in
    * `emails.*,reports`. By default the key may access all queues.
    *
    * @generated from field: string queue_scope = 5;
@@ -511,8 +514,8 @@ export type DeleteApiKeyRequest = Message<"corvo.v1.DeleteApiKeyRequest"> & {
 
   /**
    * The key's name, as a safety check if you used that name to look up the hash. If you set this field, `key_hash` must
-   * be a hash. The request then fails if the key has been renamed, or if the name is itself the secret of another key
-   * that you can see.
+   * contain the key's hash and not its secret. The request then fails if the key no longer has this name. It also fails
+   * if this field's value equals the secret of another key that you can see, because you could mean either key.
    *
    * @generated from field: string by_name = 101;
    */
@@ -650,8 +653,9 @@ export const RoleSchema: GenMessage<Role> = /*@__PURE__*/
  */
 export type ListRolesRequest = Message<"corvo.v1.ListRolesRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -831,8 +835,9 @@ export type ListKeyRolesRequest = Message<"corvo.v1.ListKeyRolesRequest"> & {
   keyHash: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1018,8 +1023,9 @@ export const UnassignRoleResponseSchema: GenMessage<UnassignRoleResponse> = /*@_
  */
 export type GetSsoSettingsRequest = Message<"corvo.v1.GetSsoSettingsRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1272,8 +1278,9 @@ export type ListAuditLogsRequest = Message<"corvo.v1.ListAuditLogsRequest"> & {
   subject: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1315,7 +1322,7 @@ export type ListAuditLogsResponse = Message<"corvo.v1.ListAuditLogsResponse"> & 
   limit: number;
 
   /**
-   * The number of entries that the server skipped.
+   * The paging offset that the server used, which is the number of entries to skip before this page.
    *
    * @generated from field: int32 offset = 4;
    */
@@ -1558,8 +1565,9 @@ export const SignOutResponseSchema: GenMessage<SignOutResponse> = /*@__PURE__*/
  */
 export type GetIdentityProviderRequest = Message<"corvo.v1.GetIdentityProviderRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */

@@ -26,10 +26,11 @@ export const file_corvo_v1_budget: GenFile = /*@__PURE__*/
  * the limit, or until a person approves them. With `reject`, the fetch fails. With `alert_only`, Corvo only emits an
  * event.
  *
- * The per-job limit applies to the total cost of one job. If a heartbeat takes a job over the limit, `hold` holds the
- * job and `reject` cancels it. If an acknowledgement would exceed the limit, `reject` rejects the acknowledgement. If a
- * queue's average cost per acknowledgement exceeds the per-job limit, Corvo treats the queue as if it had reached its
- * daily limit.
+ * The per-job limit applies to the total cost of one job. A worker can report cost in a heartbeat, and that cost can
+ * take a running job over the limit. The job is then held if `on_exceed` is `hold`, and cancelled if it is `reject`.
+ * With `reject`, an acknowledgement whose cost would exceed the limit fails, and the job stays active. Corvo also
+ * compares the per-job limit with the average cost that a queue's acknowledgements have reported. While that average is
+ * above the limit, `on_exceed` applies to new fetches from the queue, as it does at the daily limit.
  *
  * @generated from message corvo.v1.Budget
  */
@@ -136,8 +137,9 @@ export const BudgetSchema: GenMessage<Budget> = /*@__PURE__*/
  */
 export type ListBudgetsRequest = Message<"corvo.v1.ListBudgetsRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -253,9 +255,9 @@ export type SetBudgetRequest = Message<"corvo.v1.SetBudgetRequest"> & {
   requestId: string;
 
   /**
-   * The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
-   * and names a queue such as `acme::mail`, the budget belongs to the server, and the namespace `acme` cannot change
-   * it.
+   * The namespace that the budget belongs to. The default is the request's namespace. An admin of the `default`
+   * namespace can omit this field and name another namespace's queue, such as `acme::mail`. No namespace owns that
+   * budget, so users of `acme` cannot change it.
    *
    * @generated from field: string namespace = 112;
    */
@@ -336,9 +338,9 @@ export type DeleteBudgetRequest = Message<"corvo.v1.DeleteBudgetRequest"> & {
   requestId: string;
 
   /**
-   * The namespace that the budget belongs to. The default is the request's namespace. If an admin of `default` omits it
-   * and names a queue such as `acme::mail`, the budget belongs to the server, and the namespace `acme` cannot change
-   * it.
+   * The namespace that the budget belongs to. The default is the request's namespace. An admin of the `default`
+   * namespace can omit this field and name another namespace's queue, such as `acme::mail`. No namespace owns that
+   * budget, so users of `acme` cannot change it.
    *
    * @generated from field: string namespace = 112;
    */
@@ -524,16 +526,18 @@ export type GetUsageSummaryRequest = Message<"corvo.v1.GetUsageSummaryRequest"> 
   period: string;
 
   /**
-   * How to group the usage. The default is `none`. With `hour` or `day`, the groups are UTC hours or days, oldest
-   * first, and their keys are RFC 3339 timestamps. Usage older than 35 days is always grouped by day.
+   * How to group the usage. Use `queue`, `model`, `provider`, `namespace`, `hour`, `day` or the default, `none`. With
+   * `hour` or `day`, the groups are UTC hours or days, oldest first, and their keys are RFC 3339 timestamps. Usage
+   * older than 35 days is always grouped by day.
    *
    * @generated from field: string group_by = 2;
    */
   groupBy: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -618,8 +622,9 @@ export type GetBillingSummaryRequest = Message<"corvo.v1.GetBillingSummaryReques
   period: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */

@@ -28,17 +28,17 @@ export const file_corvo_v1_bulk: GenFile = /*@__PURE__*/
 export type BulkRequest = Message<"corvo.v1.BulkRequest"> & {
   /**
    * The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-   * `reject`. The actions `approve` and `reject` apply to the first hold that each job lists, and skip jobs that were
-   * held again after they were selected or previewed. They never answer a step's question or grant a budget
-   * reservation.
+   * `reject`. A job can be held for several reasons at once, and `approve` and `reject` decide only the first entry in
+   * its `holds`. Both actions skip a job that got a new hold after this request or `PreviewBulk` selected it. They
+   * never answer a step's question or grant a budget reservation.
    *
    * @generated from field: string action = 1;
    */
   action: string;
 
   /**
-   * The IDs of the jobs to act on. If you set this field, `token` and `filter` are ignored. You cannot combine an empty
-   * list with either of those fields.
+   * The IDs of the jobs to act on. If you list any IDs, `token` and `filter` are ignored. A JSON request is rejected if
+   * it has an empty list together with `token` or `filter`.
    *
    * @generated from field: repeated string job_ids = 2;
    */
@@ -262,8 +262,9 @@ export type PreviewBulkRequest = Message<"corvo.v1.PreviewBulkRequest"> & {
   filter?: SearchFilter | undefined;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -376,8 +377,8 @@ export type BulkGroup = Message<"corvo.v1.BulkGroup"> & {
   count: bigint;
 
   /**
-   * The kind of the first hold that these jobs list. An approval or rejection would apply to that hold. The field is
-   * empty unless the jobs are held.
+   * Why these jobs are held, such as `budget`. If a job has several holds, this is the kind of the first entry in its
+   * `holds`. An approval or rejection would apply to that hold. The field is empty unless the jobs are held.
    *
    * @generated from field: string hold_kind = 4;
    */
@@ -412,8 +413,9 @@ export type GetBulkTaskRequest = Message<"corvo.v1.GetBulkTaskRequest"> & {
   id: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -603,8 +605,9 @@ export const BulkTaskSchema: GenMessage<BulkTask> = /*@__PURE__*/
  */
 export type ListBulkTasksRequest = Message<"corvo.v1.ListBulkTasksRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -682,8 +685,9 @@ export type ListBulkItemsRequest = Message<"corvo.v1.ListBulkItemsRequest"> & {
   cursor: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -747,10 +751,12 @@ export type BulkItemOutcome = Message<"corvo.v1.BulkItemOutcome"> & {
   jobId: string;
 
   /**
-   * `done` if the job was changed, or `waiting` if the task has not reached it yet. A job that was skipped has
-   * `not_found`, `wrong_state`, `needs_from_step` or `refused`. `needs_from_step` means that the job has steps and has
-   * completed, rolled back, or compensated for a failure or cancellation. Retry such a job individually with
-   * `from_step` or `from_start`.
+   * `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other value says why the job
+   * was skipped. `not_found` means that the job no longer exists, `wrong_state` that its state does not allow the
+   * action or that it changed after it was selected, and `refused` that the action failed with another error.
+   * `needs_from_step` means that you must choose where the job restarts, so retry it individually with `from_step` or
+   * `from_start`. This applies to a job with steps that has completed, has been rolled back, or has run steps to
+   * compensate for a failure or cancellation.
    *
    * @generated from field: string outcome = 2;
    */
@@ -912,7 +918,7 @@ export const BulkService: GenService<{
     output: typeof GetBulkTaskResponseSchema;
   },
   /**
-   * Returns the background tasks that are running or finished within the last day, newest first.
+   * Returns the background tasks that are still running or that finished within the last day, newest first.
    *
    * @generated from rpc corvo.v1.BulkService.ListBulkTasks
    */

@@ -27,8 +27,9 @@ export const file_corvo_v1_cluster: GenFile = /*@__PURE__*/
  */
 export type GetClusterStatusRequest = Message<"corvo.v1.GetClusterStatusRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -173,7 +174,8 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
   overloadTotal: bigint;
 
   /**
-   * A hash of all changes to the data, in hexadecimal. Healthy nodes have the same hash at the same `applied_index`.
+   * A hexadecimal checksum for verifying that the nodes have applied the same changes to their data. Healthy nodes have
+   * the same hash at the same `applied_index`.
    *
    * @generated from field: string state_hash = 18;
    */
@@ -260,9 +262,9 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
   backupAt?: Timestamp | undefined;
 
   /**
-   * The version of the job-processing rules that the cluster currently uses. During an upgrade, the level rises 10
-   * minutes after every node supports a higher level, and it never falls. With several shards, this is the lowest level
-   * of any shard.
+   * The cluster's engine level, a version number that determines which of Corvo's features are turned on. During an
+   * upgrade, the level rises 10 minutes after every node supports a higher level, and it never falls. With several
+   * shards, this is the lowest level of any shard.
    *
    * @generated from field: uint32 engine_level = 30;
    */
@@ -277,9 +279,9 @@ export type GetClusterStatusResponse = Message<"corvo.v1.GetClusterStatusRespons
   diskUsage?: DiskUsage | undefined;
 
   /**
-   * The retention flags that are in effect. If the nodes have different flags, the values that keep the most jobs
-   * apply. The durations apply to queues that do not set their own, and `max_bytes` limits the finished jobs of all
-   * queues together.
+   * How long the cluster keeps finished jobs and how much disk space they may use, as set by the server's flags. If the
+   * nodes have different flags, the values that keep the most jobs apply. The durations apply to queues that do not set
+   * their own, and `max_bytes` limits the finished jobs of all queues together.
    *
    * @generated from field: corvo.v1.Retention default_retention = 32;
    */
@@ -309,8 +311,8 @@ export const GetClusterStatusResponseSchema: GenMessage<GetClusterStatusResponse
   messageDesc(file_corvo_v1_cluster, 1);
 
 /**
- * A server flag whose value differs between a cluster's nodes. It can also be a retention flag that has been removed
- * from every node, in which case its last value still applies.
+ * A server flag whose value differs between a cluster's nodes. A retention flag is also reported if you have removed it
+ * from every node and the cluster still uses its last value.
  *
  * @generated from message corvo.v1.SettingDifference
  */
@@ -486,7 +488,7 @@ export const LeaderChangeSchema: GenMessage<LeaderChange> = /*@__PURE__*/
  */
 export type DiskUsage = Message<"corvo.v1.DiskUsage"> & {
   /**
-   * The large payloads, checkpoints and results of unfinished jobs.
+   * The bytes used by the large payloads, checkpoints and results (1 KiB or more) of unfinished jobs.
    *
    * @generated from field: int64 unfinished_bytes = 1;
    */
@@ -514,7 +516,8 @@ export type DiskUsage = Message<"corvo.v1.DiskUsage"> & {
   logBytes: bigint;
 
   /**
-   * The snapshots, which contain the unfinished jobs without their large values.
+   * The bytes used by snapshots. A snapshot contains the unfinished jobs, without the data that `unfinished_bytes`
+   * counts.
    *
    * @generated from field: int64 snapshot_bytes = 5;
    */
@@ -606,7 +609,8 @@ export type SqliteMirror = Message<"corvo.v1.SqliteMirror"> & {
   async: boolean;
 
   /**
-   * The number of log entries that have been sent to the search index.
+   * The total number of Raft log entries sent to the search index, including those that it has already processed. For
+   * the backlog, see `lag`.
    *
    * @generated from field: int64 queued = 3;
    */
@@ -943,8 +947,8 @@ export const DiskForecastSchema: GenMessage<DiskForecast> = /*@__PURE__*/
   messageDesc(file_corvo_v1_cluster, 10);
 
 /**
- * The result of a node's background check of its archive. If damage has destroyed the boundaries
- * between several records, they count as one record.
+ * The result of a node's background check of its archive. The counts of records can be too low, because neighbouring
+ * records count as one if damage has destroyed the boundaries between them.
  *
  * @generated from message corvo.v1.ArchiveStatus
  */
@@ -987,7 +991,8 @@ export type ArchiveStatus = Message<"corvo.v1.ArchiveStatus"> & {
   checkedAt?: Timestamp | undefined;
 
   /**
-   * Why a repair or the latest check has not succeeded.
+   * The error that kept the node from repairing damaged records, or from checking its archive for damage. It is empty
+   * if there is no such error.
    *
    * @generated from field: string problem = 6;
    */
@@ -1022,7 +1027,7 @@ export type JoinClusterRequest = Message<"corvo.v1.JoinClusterRequest"> & {
   addr: string;
 
   /**
-   * This field exists only for clients of Corvo 0.3. A node always joins all shards.
+   * Omit this field, which exists only for clients of Corvo 0.3. A node always joins all shards.
    *
    * @generated from field: int32 shard = 3;
    */
@@ -1128,15 +1133,16 @@ export type JoinClusterResponse = Message<"corvo.v1.JoinClusterResponse"> & {
   founders: bigint[];
 
   /**
-   * The secret that the cluster's nodes use to authenticate each other. It is empty if the request omitted `member`, or
-   * if the nodes get the secret from `--cluster-key`.
+   * The secret that the cluster's nodes use to authenticate each other. The response omits the secret if the nodes get
+   * it from `--cluster-key`, or if the request did not give the joining node's Raft ID in `member`.
    *
    * @generated from field: string cluster_key = 7;
    */
   clusterKey: string;
 
   /**
-   * The `host:port` addresses of the other nodes. The list is empty if the request omitted `member`.
+   * The `host:port` addresses of the other nodes. The list is empty if the request did not give the joining node's Raft
+   * ID in `member`.
    *
    * @generated from field: repeated string peer_addresses = 8;
    */
@@ -1340,8 +1346,9 @@ export const UndrainNodeResponseSchema: GenMessage<UndrainNodeResponse> = /*@__P
  */
 export type ListWorkersRequest = Message<"corvo.v1.ListWorkersRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */

@@ -71,8 +71,8 @@ export const AdvanceClockResponseSchema: GenMessage<AdvanceClockResponse> = /*@_
 /**
  * Controls the clock of a server that was started with `corvo dev --virtual-clock`, so that your tests do not have to
  * wait. The virtual clock stands still until you advance it. It governs leases, delays, retries, expiry, schedules,
- * budgets, API keys and retention, while connections and waiting fetches use real time. Other servers reject these
- * requests with `WRONG_STATE`.
+ * budgets, API keys and retention, while connections and waiting fetches use real time. A server that was started
+ * without `--virtual-clock` rejects calls to this service with `WRONG_STATE`.
  *
  * @generated from service corvo.v1.DevService
  */

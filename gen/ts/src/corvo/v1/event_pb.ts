@@ -62,8 +62,9 @@ export type ListEventsRequest = Message<"corvo.v1.ListEventsRequest"> & {
   types: string[];
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -170,8 +171,8 @@ export enum EventType {
   FAILED = 4,
 
   /**
-   * Someone retried a job manually, or a child job resumed because its parent was retried. Such a child keeps its
-   * delay.
+   * Someone retried a job manually, or a child job resumed because its parent was retried. If that child has never
+   * started and its scheduled time is still ahead, it waits until that time.
    *
    * @generated from enum value: EVENT_TYPE_RETRIED = 5;
    */
@@ -354,7 +355,8 @@ export enum EventType {
   QUEUE_DRAINED = 30,
 
   /**
-   * A queue's pending and scheduled jobs were deleted. The jobs of started workflows may have been kept.
+   * A queue's pending and scheduled jobs were deleted. Unless the request set `include_workflows`, Corvo kept the jobs
+   * that had recorded a step, and the child jobs that a step had enqueued.
    *
    * @generated from enum value: EVENT_TYPE_QUEUE_CLEARED = 31;
    */

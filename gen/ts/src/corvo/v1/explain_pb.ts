@@ -60,7 +60,8 @@ export type ExplainReason = Message<"corvo.v1.ExplainReason"> & {
   workers: string[];
 
   /**
-   * The name of the budget, policy or state that is involved.
+   * A name whose meaning depends on `code`, such as the budget's name for `budget_spent`, or the job's final state for
+   * `finished`.
    *
    * @generated from field: string name = 6;
    */
@@ -109,7 +110,8 @@ export type ExplainReason = Message<"corvo.v1.ExplainReason"> & {
   remedy: string;
 
   /**
-   * The key of the limit or sequence, the group, the signal, or the paused pattern that is involved.
+   * Depending on `code`, the job's limit key, its sequence key, its group, the signal that it is waiting for, or the
+   * pattern that has paused its queue.
    *
    * @generated from field: string key = 13;
    */
@@ -180,8 +182,9 @@ export type ExplainJobRequest = Message<"corvo.v1.ExplainJobRequest"> & {
   jobId: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -291,8 +294,8 @@ export const ExplainJobResponseSchema: GenMessage<ExplainJobResponse> = /*@__PUR
   messageDesc(file_corvo_v1_explain, 3);
 
 /**
- * A reason why a job is not running. Each value describes the fields of `ExplainReason` that give the details. REST
- * returns the values in lower case.
+ * A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
+ * details. REST returns the values in lower case.
  *
  * @generated from enum corvo.v1.ExplainReasonCode
  */
@@ -384,7 +387,8 @@ export enum ExplainReasonCode {
   FINISHED = 11,
 
   /**
-   * No worker has fetched from the job's queue recently. If known, `at` and `workers` describe the last fetch.
+   * No worker has fetched from the job's queue recently. If known, `workers` has the ID of the queue's most recent
+   * worker, and `at` says when a worker was last seen.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_NO_WORKER = 12;
    */
@@ -457,17 +461,19 @@ export enum ExplainReasonCode {
   WORKERS_BUSY = 21,
 
   /**
-   * One of the job's limits is not letting jobs with this key start. `name` is the limit, `key` is the key, and
-   * `detail` is the key's state. `limit` is the capacity and `current` is how much of it is in use. `job_ids` and
-   * `workers` list some of the jobs that are using it, and `until` says when jobs can start again, if known.
+   * A concurrency or rate limit is keeping the job from starting. `name` is the limit's name, and `key` is the job's
+   * key for that limit, such as a customer ID. `detail` is `full`, `rate_limited` or `paused`. `limit` is the capacity
+   * and `current` is how much of it is in use. `job_ids` lists some of the running jobs that use this capacity, and
+   * `workers` lists their workers. `until` says when jobs can start again, if known.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_LIMIT = 22;
    */
   LIMIT = 22,
 
   /**
-   * The job is waiting for an earlier job of its sequence. `key` is the sequence's key, `job_ids` has the first job,
-   * and `name` is that job's state, or `suspended` if it is waiting for a step.
+   * The job is waiting for an earlier job of its sequence. `key` is the sequence's key, and `job_ids` has the ID of the
+   * job at the front of the sequence. `name` contains the state of that front job, or `suspended` if that job is
+   * waiting for a step.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_SEQUENCE = 23;
    */
@@ -482,8 +488,8 @@ export enum ExplainReasonCode {
   WAITS_FOR_STEP = 24,
 
   /**
-   * The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists the first jobs of
-   * the cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
+   * The job is waiting for jobs that wait for each other, so none of them can finish. `job_ids` lists up to 10 of the
+   * jobs in that cycle. Corvo prevents such cycles, but can miss one among thousands of linked jobs.
    *
    * @generated from enum value: EXPLAIN_REASON_CODE_DEADLOCK = 25;
    */

@@ -56,7 +56,8 @@ export const FlowSchema: GenMessage<Flow> = /*@__PURE__*/
   messageDesc(file_corvo_v1_flow, 0);
 
 /**
- * Says which key of a limit a job counts against, and how much.
+ * A limit that applies to a job, and how many units of it the job uses. A key, such as a customer's ID, lets you apply
+ * the limit to each customer separately.
  *
  * @generated from message corvo.v1.LimitUse
  */
@@ -144,8 +145,9 @@ export const SequenceSchema: GenMessage<Sequence> = /*@__PURE__*/
   messageDesc(file_corvo_v1_flow, 2);
 
 /**
- * Tells a limit what happened during an attempt. The report applies to the key that the job uses, and only if the
- * request that carries it succeeds.
+ * A worker's report that corrects an attempt's cost in a rate limit, or pauses further jobs. It affects only the key
+ * that the job names for this limit in `flow.limits`, such as one customer's ID. If the request that contains the
+ * report fails, the report has no effect.
  *
  * @generated from message corvo.v1.LimitReport
  */
@@ -213,9 +215,10 @@ export enum SequenceMode {
   REPLACE = 2,
 
   /**
-   * The payload must be a JSON array. If the latest job has never been leased, held or moved and has room, the items
-   * are appended to its payload and no job is created. A job becomes due when its delay has passed, or as soon as it is
-   * full. A job is full when it has `size` items, or when the next items would take it beyond 256 KiB.
+   * Collects the items of several requests in one job, so each payload must be a JSON array of items. Corvo appends the
+   * items to the payload of the sequence's latest job. It creates a new job instead if that job is full, or has ever
+   * been leased, held or moved. A job is full when it has `size` items, or when the next items would take it beyond 256
+   * KiB. A full job is due at once, and any other job waits for the delay with which it was enqueued.
    *
    * @generated from enum value: SEQUENCE_MODE_COLLECT = 3;
    */

@@ -18,7 +18,8 @@ export const file_corvo_v1_hold: GenFile = /*@__PURE__*/
   fileDesc("ChNjb3J2by92MS9ob2xkLnByb3RvEghjb3J2by52MSLxAQoESG9sZBIUCgJpZBgBIAEoCUIIirUYBBgBQAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLkhvbGRLaW5kQgaKtRgCGAESDgoGcmVhc29uGAMgASgJEgwKBHN0ZXAYBCABKAkSDgoGcG9saWN5GAUgASgJEhIKCmFtb3VudF91c2QYBiABKAESLgoKY3JlYXRlZF9hdBgHIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASNwoOdW5kZWxldGVfY2F1c2UYCCABKA4yFy5jb3J2by52MS5VbmRlbGV0ZUNhdXNlQgaKtRgCIAEqogMKCEhvbGRLaW5kEhkKFUhPTERfS0lORF9VTlNQRUNJRklFRBAAEhYKEkhPTERfS0lORF9PUEVSQVRPUhABEhUKEUhPTERfS0lORF9IQU5ETEVSEAISFAoQSE9MRF9LSU5EX1BPTElDWRADEhwKGEhPTERfS0lORF9NQVhfSVRFUkFUSU9OUxAEEhYKEkhPTERfS0lORF9NQVhfQ09TVBAFEhQKEEhPTERfS0lORF9CVURHRVQQBhIYChRIT0xEX0tJTkRfSk9CX0JVREdFVBAHEhkKFUhPTERfS0lORF9SRVNFUlZBVElPThAIEhsKF0hPTERfS0lORF9VTktOT1dOX0xJTUlUEAkSHQoZSE9MRF9LSU5EX0ZBSUxFRF9TRVFVRU5DRRAKEhYKEkhPTERfS0lORF9RVUVTVElPThALEhYKEkhPTERfS0lORF9SRUpFQ1RFRBAMEhYKEkhPTERfS0lORF9JTVBPUlRFRBANEhgKFEhPTERfS0lORF9SRVBFVElUSU9OEA4SFwoTSE9MRF9LSU5EX1VOREVMRVRFRBAPKrQCCg1VbmRlbGV0ZUNhdXNlEh4KGlVOREVMRVRFX0NBVVNFX1VOU1BFQ0lGSUVEEAASGwoXVU5ERUxFVEVfQ0FVU0VfT1VUREFURUQQARIaChZVTkRFTEVURV9DQVVTRV9SVU5OSU5HEAISIAocVU5ERUxFVEVfQ0FVU0VfUVVFVUVfREVMRVRFRBADEhsKF1VOREVMRVRFX0NBVVNFX09SUEhBTkVEEAQSIAocVU5ERUxFVEVfQ0FVU0VfU1RPUFBFRF9DSElMRBAFEh0KGVVOREVMRVRFX0NBVVNFX1NVUEVSU0VERUQQBhIlCiFVTkRFTEVURV9DQVVTRV9NSVNTSU5HX0RFUEVOREVOQ1kQBxIjCh9VTkRFTEVURV9DQVVTRV9NSVNTSU5HX0NISUxEUkVOEAhCKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_google_protobuf_timestamp]);
 
 /**
- * One reason why a job may not run. A job can have several holds, and runs when all of them have ended.
+ * A reason why a job is in the state `held`, in which no worker can fetch it. A job can have several holds, and runs
+ * when all of them have ended.
  *
  * @generated from message corvo.v1.Hold
  */
@@ -60,7 +61,8 @@ export type Hold = Message<"corvo.v1.Hold"> & {
   policy: string;
 
   /**
-   * The amount in US dollars that an approval lets the step reserve, for the kind `reservation`.
+   * How many US dollars the step wants to set aside for its cost. Approving the hold allows this amount. It is set only
+   * if `kind` is `reservation`.
    *
    * @generated from field: double amount_usd = 6;
    */
@@ -74,7 +76,7 @@ export type Hold = Message<"corvo.v1.Hold"> & {
   createdAt?: Timestamp | undefined;
 
   /**
-   * The cause that `reason` describes, for the kind `undeleted`.
+   * Why `corvo undelete` held the job when it restored it. It is set only if `kind` is `undeleted`.
    *
    * @generated from field: corvo.v1.UndeleteCause undelete_cause = 8;
    */
@@ -193,11 +195,12 @@ export enum HoldKind {
   IMPORTED = 13,
 
   /**
-   * The job was retried or revised in a way that needs a reviewer. There are five cases. The job would repeat work
-   * under an earlier approval. It would replace a child job, although a descendant was held, rejected or moved, or has
-   * not undone its steps. A retry would repeat a step but keep a later step's unfinished child job. A retry would
-   * resume a child job whose work the job may have undone. Or the job would start again with a signal or checkpoint
-   * from before its rollback.
+   * The job was retried or revised in a way that needs a reviewer. There are five cases. In the first case, the job
+   * would repeat work without asking for a new approval. In the second, a new child job could take the place of a
+   * descendant that was held, rejected or moved, or has not undone its steps. In the third, a step would run again
+   * while a later step's unfinished child job continues with the old result. In the fourth, a child job would resume
+   * although its parent may undo work that the child needs. In the fifth, the job would start again after a rollback,
+   * with a signal or checkpoint that the rollback may have made out of date.
    *
    * @generated from enum value: HOLD_KIND_REPETITION = 14;
    */
@@ -224,7 +227,7 @@ export const HoldKindSchema: GenEnum<HoldKind> = /*@__PURE__*/
  */
 export enum UndeleteCause {
   /**
-   * The hold is of another kind.
+   * The hold does not come from `corvo undelete`.
    *
    * @generated from enum value: UNDELETE_CAUSE_UNSPECIFIED = 0;
    */
@@ -259,14 +262,16 @@ export enum UndeleteCause {
   ORPHANED = 4,
 
   /**
-   * The job ended while its parent was deleted.
+   * The job was interrupted, failed or was cancelled during the time that its parent was deleted. Approve it to run it
+   * again, or reject it to fail its parent's step.
    *
    * @generated from enum value: UNDELETE_CAUSE_STOPPED_CHILD = 5;
    */
   STOPPED_CHILD = 5,
 
   /**
-   * A later job may have replaced this one.
+   * A later job of the same sequence or schedule may have taken this job's place. Approve this job if it still has to
+   * run, and otherwise delete it.
    *
    * @generated from enum value: UNDELETE_CAUSE_SUPERSEDED = 6;
    */

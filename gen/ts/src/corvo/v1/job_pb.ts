@@ -370,7 +370,8 @@ export type Job = Message<"corvo.v1.Job"> & {
   chainStep?: number | undefined;
 
   /**
-   * The job's chain and `depends_on` list as one JSON object, if the job has either.
+   * The job's chain and dependencies as one JSON object, if it has either. The object can have the chain's `steps`,
+   * `on_failure` and `on_exit`, and a list of job IDs in `depends_on`.
    *
    * @generated from field: string chain_config_json = 119;
    */
@@ -461,8 +462,8 @@ export type Job = Message<"corvo.v1.Job"> & {
   suspended: boolean;
 
   /**
-   * The job's holds, newest first, except that a question comes last. A finished job lists the holds that still need a
-   * decision. They apply again if you retry the job.
+   * The job's holds, newest first, except that a question comes last. A finished job keeps the holds that still need a
+   * reviewer's approval, so that they apply again if you retry the job.
    *
    * @generated from field: repeated corvo.v1.Hold holds = 163;
    */
@@ -555,8 +556,9 @@ export type GetJobRequest = Message<"corvo.v1.GetJobRequest"> & {
   jobId: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -612,8 +614,9 @@ export type BulkGetJobsRequest = Message<"corvo.v1.BulkGetJobsRequest"> & {
   jobIds: string[];
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -694,18 +697,20 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
 
   /**
    * Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-   * it. The removed steps get new idempotency keys by the same rule as with `from_start`. You need `force` if the retry
-   * keeps work that the removed steps may have undone. By default, a job continues after its completed steps. That
-   * default fails with `WRONG_STATE` if a job with steps has completed, rolled back, or compensated for a failure or
-   * cancellation.
+   * it. The removed steps get new idempotency keys by the same rule as with `from_start`. You need `force` if a removed
+   * step may have undone a step that is kept, for example if the retry removes a refund and keeps the charge. By
+   * default, a job continues after its completed steps. Such a plain retry fails with `WRONG_STATE` if a job with steps
+   * has completed or has finished rolling back. It can also fail if the handler ran further steps after a failure or
+   * cancellation, because those steps may have undone earlier work.
    *
    * @generated from field: string from_step = 120;
    */
   fromStep: string;
 
   /**
-   * Runs a finished job again from the beginning, by removing all of its steps. A step gets a new idempotency key if
-   * its function has completed, or if the handler ran further steps after the function failed or was cancelled.
+   * Runs a finished job again from the beginning, by removing all of its steps. A step whose function has completed
+   * gets a new idempotency key, so other services perform its action again. A step whose function failed or was
+   * cancelled gets a new key if the handler went on to further steps afterwards.
    *
    * @generated from field: bool from_start = 121;
    */
@@ -713,10 +718,10 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
 
   /**
    * Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and later steps
-   * do not. Without `from_step`, the job continues after its recorded steps even if it has completed, or has
-   * compensated for a failure or cancellation. If the named step called a child job and has not completed, it resumes
-   * that child instead of starting a new child. You need the permission `jobs:approve`, because the records that are
-   * kept can contradict the new result.
+   * do not. If the named step started a child job and has not completed, the same child resumes and no new child
+   * starts. Without `from_step`, the job continues after its recorded steps. It does so even if it has completed, or if
+   * its handler ran further steps after a failure or cancellation. You need the permission `jobs:approve`, because the
+   * steps that are kept may rely on a result that the retry changes.
    *
    * @generated from field: bool keep_steps = 122;
    */
@@ -724,10 +729,11 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
 
   /**
    * Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
-   * that work is repeated. For example, a card whose refund failed can be charged again. Without those options, `force`
-   * continues a rollback although some child jobs have not undone their steps. It skips the undos of the steps that
-   * called those children. Set `force` only if nothing is left to undo, or if you have undone it in another way. With
-   * `from_step`, it also confirms that none of the kept steps was undone. You need the permission `jobs:approve`.
+   * that work is repeated. For example, a card whose refund failed can be charged again. Without `from_start` or
+   * `from_step`, `force` continues a rollback that has stopped because child jobs did not undo their steps. The steps
+   * that started those children are not undone either. Set `force` only if nothing is left to undo, or if you have
+   * undone it in another way. If you combine `force` with `from_step`, you must also be sure that none of the steps
+   * that the retry keeps was undone. You need the permission `jobs:approve`.
    *
    * @generated from field: bool force = 124;
    */
@@ -847,9 +853,9 @@ export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*
  */
 export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
   /**
-   * `cancelled`, or `cancelling` if the job's handler has not been notified yet. A running job without steps is
-   * cancelled immediately, even if the status is `cancelling`. A job with steps finishes once its handler has undone
-   * them.
+   * `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
+   * `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
+   * with steps stays unfinished while its handler undoes the work of those steps.
    *
    * @generated from field: string status = 1;
    */
@@ -984,8 +990,9 @@ export type ApproveJobRequest = Message<"corvo.v1.ApproveJobRequest"> & {
 
   /**
    * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
-   * has that hold. You must set this field to answer a question or to approve a reservation. Without it, the request
-   * applies to the first of the job's `holds`.
+   * has that hold. This field is required to answer a question that one of the job's steps has asked, or to let a step
+   * reserve more money than is available. It is also required if you identify the job by its key. In other cases, the
+   * default is the first of the job's `holds`.
    *
    * @generated from field: string hold_id = 125;
    */
@@ -1014,7 +1021,7 @@ export type ApproveJobResponse = Message<"corvo.v1.ApproveJobResponse"> & {
   status: string;
 
   /**
-   * The decision, as the audit log describes it.
+   * The text that the audit log records for this request. It has the decision, and the hold's ID and kind.
    *
    * @generated from field: string decision = 100;
    */
@@ -1067,7 +1074,7 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
 
   /**
    * Sends the job back to its queue with a fresh set of attempts, instead of moving it to the `dead` state. You must
-   * also provide a new payload, a new checkpoint or a note, and have the permission `jobs:approve`.
+   * also set at least one of `payload`, `checkpoint` and `note`. You need the permission `jobs:approve`.
    *
    * @generated from field: bool revise = 120;
    */
@@ -1098,8 +1105,8 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
 
   /**
    * The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
-   * has that hold. You must set this field to answer a question. Without it, the request
-   * applies to the first of the job's `holds`.
+   * has that hold. This field is required to say no to a question that one of the job's steps has asked. It is also
+   * required if you identify the job by its key. In other cases, the default is the first of the job's `holds`.
    *
    * @generated from field: string hold_id = 125;
    */
@@ -1121,9 +1128,10 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
   fromStart: boolean;
 
   /**
-   * Keeps the recorded steps, although they were computed from the old payload or checkpoint. If you replace the
-   * payload or checkpoint of a job with steps, you must set this field, `from_step` or `from_start`. Whichever you
-   * choose, the job asks its questions again. This field requires `revise`.
+   * Keeps the results of the job's steps when you revise it. Those results were computed before you replaced the
+   * payload or checkpoint. If you replace the payload or checkpoint of a job with steps, you must set this field,
+   * `from_step` or `from_start`. Whichever you choose, any step that has asked a person a question asks it again. This
+   * field requires `revise`.
    *
    * @generated from field: bool keep_steps = 128;
    */
@@ -1152,7 +1160,7 @@ export type RejectJobResponse = Message<"corvo.v1.RejectJobResponse"> & {
   status: string;
 
   /**
-   * The decision, as the audit log describes it.
+   * The text that the audit log records for this request. It has the decision, and the hold's ID and kind.
    *
    * @generated from field: string decision = 100;
    */
@@ -1564,9 +1572,11 @@ export const JobService: GenService<{
    * scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
    * `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
    * if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
-   * approval, is held again. Steps that called child jobs resume the same children. Retrying a child that is not
-   * detached fails with `WRONG_STATE`, unless the child is dead or cancelled and its parent can still use its outcome.
-   * If the job has steps, `PreviewRetry` tells you which of them will run again.
+   * approval, is held again. Steps that called child jobs resume the same children. You can retry a finished child job
+   * that is not detached only if it is dead or cancelled. Its parent must still be waiting for it, or be suspended
+   * without having acted on its failure. Otherwise the request fails with `WRONG_STATE`, unless the retry only
+   * continues to undo the child's steps. You cannot retry such a child at all while its parent has a hold other than a
+   * question. If the job has steps, `PreviewRetry` tells you which of them will run again.
    *
    * @generated from rpc corvo.v1.JobService.RetryJob
    */
@@ -1576,11 +1586,12 @@ export const JobService: GenService<{
     output: typeof RetryJobResponseSchema;
   },
   /**
-   * Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a question, a
-   * budget or its failure in a sequence. If the job is running, its worker finds out with the next heartbeat at the
-   * latest. A job that has recorded steps stays unfinished until its handler has had the chance to undo them, unless
-   * you set `force`. Without `force`, running step functions are not interrupted. A job with recorded steps accepts a
-   * cancellation without `force` under any hold, but its handler runs only when the hold has ended.
+   * Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a step's
+   * question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is running, its worker
+   * finds out with the next heartbeat at the latest. If the job has recorded steps, its handler first gets the chance
+   * to undo their work, for example to refund a charge. The job stays unfinished until then, unless you set `force`.
+   * Without `force`, running step functions are not interrupted. A job with recorded steps can be cancelled whatever is
+   * holding it, provided that you do not set `force`. Its handler can undo the steps only after the hold has ended.
    *
    * @generated from rpc corvo.v1.JobService.CancelJob
    */
@@ -1590,9 +1601,9 @@ export const JobService: GenService<{
     output: typeof CancelJobResponseSchema;
   },
   /**
-   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job already
-   * has a hold that needs a reviewer's decision and survives a retry, such as a hold from another operator or an
-   * approval policy.
+   * Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job is already
+   * held for review, for example by another operator or an approval policy. You can still hold a job that is held only
+   * by a budget, by a step's question, or because it failed in a sequence.
    *
    * @generated from rpc corvo.v1.JobService.HoldJob
    */
@@ -1613,8 +1624,8 @@ export const JobService: GenService<{
   },
   /**
    * Rejects a held job, which moves it to the `dead` state. Set `revise` to send the job back to its queue instead,
-   * with a new payload, a new checkpoint or a note for the worker. If you reject a question, the job continues with
-   * that answer.
+   * with a new payload, a new checkpoint or a note for the worker. If the job is held because one of its steps has
+   * asked a person a question, rejecting answers no, and the job continues.
    *
    * @generated from rpc corvo.v1.JobService.RejectJob
    */

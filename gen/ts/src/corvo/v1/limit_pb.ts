@@ -47,7 +47,8 @@ export type Limit = Message<"corvo.v1.Limit"> & {
   concurrency: number;
 
   /**
-   * The units that the jobs of one key can use per period, charged when a job starts. The value 0 means no rate limit.
+   * How many jobs with the same key can start per period. A job that sets a cost counts as that many jobs. The value 0
+   * means no rate limit.
    *
    * @generated from field: uint32 rate = 4;
    */
@@ -61,7 +62,7 @@ export type Limit = Message<"corvo.v1.Limit"> & {
   periodMs: bigint;
 
   /**
-   * The most units that an idle key can save up and then use at once.
+   * How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`.
    *
    * @generated from field: uint32 burst = 6;
    */
@@ -82,7 +83,8 @@ export type Limit = Message<"corvo.v1.Limit"> & {
   pending: bigint;
 
   /**
-   * The number of keys that are in use and let jobs start.
+   * The number of keys that are neither paused nor at their concurrency or rate limit. It counts only keys that
+   * `ListLimitKeys` can list, such as those with unfinished jobs.
    *
    * @generated from field: int64 open_keys = 9;
    */
@@ -160,7 +162,8 @@ export type LimitKey = Message<"corvo.v1.LimitKey"> & {
   concurrency: number;
 
   /**
-   * The units that the jobs of this key can use per period, charged when a job starts. The value 0 means no rate limit.
+   * How many jobs with this key can start per period. A job that sets a cost counts as that many jobs. The value 0
+   * means no rate limit.
    *
    * @generated from field: uint32 rate = 4;
    */
@@ -174,7 +177,7 @@ export type LimitKey = Message<"corvo.v1.LimitKey"> & {
   periodMs: bigint;
 
   /**
-   * The most units that an idle key can save up and then use at once.
+   * How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`.
    *
    * @generated from field: uint32 burst = 6;
    */
@@ -216,7 +219,7 @@ export type LimitKey = Message<"corvo.v1.LimitKey"> & {
   holders: LimitHolder[];
 
   /**
-   * The values that were sent to `SetLimitKey`, if the key has its own capacity.
+   * The concurrency and rate settings that you gave this key with `SetLimitKey`, if any.
    *
    * @generated from field: corvo.v1.LimitOverride own = 12;
    */
@@ -231,7 +234,8 @@ export const LimitKeySchema: GenMessage<LimitKey> = /*@__PURE__*/
   messageDesc(file_corvo_v1_limit, 1);
 
 /**
- * The values that one key overrides. The key takes all other values from the limit.
+ * The concurrency and rate settings that `SetLimitKey` has given to one key of a limit. The key takes all other values
+ * from the limit.
  *
  * @generated from message corvo.v1.LimitOverride
  */
@@ -258,7 +262,7 @@ export type LimitOverride = Message<"corvo.v1.LimitOverride"> & {
   periodMs: bigint;
 
   /**
-   * The most units that the key can save up and then use at once.
+   * How many of the key's jobs can start at once after an idle period. Costs count as they do for `rate`.
    *
    * @generated from field: uint32 burst = 4;
    */
@@ -273,7 +277,7 @@ export const LimitOverrideSchema: GenMessage<LimitOverride> = /*@__PURE__*/
   messageDesc(file_corvo_v1_limit, 2);
 
 /**
- * A running job that uses a key.
+ * A running job that counts against one key of a limit, such as one customer's key.
  *
  * @generated from message corvo.v1.LimitHolder
  */
@@ -343,7 +347,8 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   concurrency: number;
 
   /**
-   * The units that the jobs of one key can use per period, charged when a job starts. The value 0 means no rate limit.
+   * How many jobs with the same key can start per period. A job that sets a cost counts as that many jobs. The value 0
+   * means no rate limit.
    *
    * @generated from field: uint32 rate = 4;
    */
@@ -357,8 +362,8 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
   periodMs: bigint;
 
   /**
-   * The most units that an idle key can save up and then use at once. The default is what `rate` allows in 100 ms,
-   * rounded up.
+   * How many jobs with the same key can start at once after an idle period. Costs count as they do for `rate`. The
+   * default is what `rate` allows in 100 ms, rounded up.
    *
    * @generated from field: uint32 burst = 6;
    */
@@ -382,8 +387,9 @@ export type PutLimitRequest = Message<"corvo.v1.PutLimitRequest"> & {
 
   /**
    * Applies the limit to every job in the queues that match these patterns, such as `thumbnails.*`. This includes jobs
-   * that are already waiting or running, and queues that are created later. A job that does not name the limit uses one
-   * unit of the empty key. To create or change a limit with patterns, you also need the permission `queues:configure`.
+   * that are already waiting or running, and queues that are created later. Jobs that do not list the limit in
+   * `flow.limits` all share one key, the empty string, and each has a cost of 1. To create or change a limit with
+   * patterns, you also need the permission `queues:configure`.
    *
    * @generated from field: repeated string patterns = 7;
    */
@@ -432,8 +438,9 @@ export type GetLimitRequest = Message<"corvo.v1.GetLimitRequest"> & {
   name: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -482,8 +489,9 @@ export const GetLimitResponseSchema: GenMessage<GetLimitResponse> = /*@__PURE__*
  */
 export type ListLimitsRequest = Message<"corvo.v1.ListLimitsRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -619,8 +627,8 @@ export type SetLimitKeyRequest = Message<"corvo.v1.SetLimitKeyRequest"> & {
   periodMs: bigint;
 
   /**
-   * The most units that the key can save up and then use at once. If you set `rate`, the default is what that rate
-   * allows in 100 ms, rounded up.
+   * How many of the key's jobs can start at once after an idle period. Costs count as they do for `rate`. If you set
+   * `rate`, the default is what that rate allows in 100 ms, rounded up.
    *
    * @generated from field: uint32 burst = 6;
    */
@@ -657,7 +665,7 @@ export const SetLimitKeyRequestSchema: GenMessage<SetLimitKeyRequest> = /*@__PUR
  */
 export type SetLimitKeyResponse = Message<"corvo.v1.SetLimitKeyResponse"> & {
   /**
-   * The key as it is now.
+   * The key's settings, state and usage after the change.
    *
    * @generated from field: corvo.v1.LimitKey key = 1;
    */
@@ -730,7 +738,7 @@ export const PauseLimitKeyRequestSchema: GenMessage<PauseLimitKeyRequest> = /*@_
  */
 export type PauseLimitKeyResponse = Message<"corvo.v1.PauseLimitKeyResponse"> & {
   /**
-   * The key as it is now.
+   * The key's settings, state and usage after the change.
    *
    * @generated from field: corvo.v1.LimitKey key = 1;
    */
@@ -795,7 +803,7 @@ export const ResumeLimitKeyRequestSchema: GenMessage<ResumeLimitKeyRequest> = /*
  */
 export type ResumeLimitKeyResponse = Message<"corvo.v1.ResumeLimitKeyResponse"> & {
   /**
-   * The key as it is now.
+   * The key's settings, state and usage after the change.
    *
    * @generated from field: corvo.v1.LimitKey key = 1;
    */
@@ -837,8 +845,9 @@ export type ListLimitKeysRequest = Message<"corvo.v1.ListLimitKeysRequest"> & {
   limit: number;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -866,7 +875,8 @@ export type ListLimitKeysResponse = Message<"corvo.v1.ListLimitKeysResponse"> & 
   keys: LimitKey[];
 
   /**
-   * True if the limit has so many keys that only some of them were ranked.
+   * True if the limit has more than 10,000 keys. Corvo then examines only 10,000 of them, so the list may miss keys
+   * that have many pending jobs.
    *
    * @generated from field: bool sampled = 2;
    */
@@ -888,7 +898,8 @@ export const ListLimitKeysResponseSchema: GenMessage<ListLimitKeysResponse> = /*
   messageDesc(file_corvo_v1_limit, 19);
 
 /**
- * Whether a key of a limit lets jobs start. REST returns the values in lower case.
+ * Whether a limit currently allows the jobs with a given key, such as a customer ID, to start. REST returns the values
+ * in lower case.
  *
  * @generated from enum corvo.v1.LimitKeyState
  */
@@ -908,7 +919,8 @@ export enum LimitKeyState {
   OPEN = 1,
 
   /**
-   * The key has reached its concurrency limit, or is reserving capacity for a job with a high cost.
+   * The key has reached its concurrency limit, or its remaining capacity is reserved for a waiting job that needs more
+   * than is free.
    *
    * @generated from enum value: LIMIT_KEY_STATE_FULL = 2;
    */
@@ -1008,8 +1020,9 @@ export const LimitService: GenService<{
     output: typeof PauseLimitKeyResponseSchema;
   },
   /**
-   * Resumes a key that was paused by an operator or by a worker's report. It also clears any usage beyond the key's
-   * rate limit, so the next job can start immediately.
+   * Resumes a key that was paused by an operator or by a worker's report. If the key has exceeded its rate limit, for
+   * example because a job reported a very high cost, Corvo also forgets the excess. The next job can then start
+   * immediately.
    *
    * @generated from rpc corvo.v1.LimitService.ResumeLimitKey
    */
@@ -1020,7 +1033,8 @@ export const LimitService: GenService<{
   },
   /**
    * Returns the keys of a limit that have the most pending jobs, or the state of one key. A key is listed only while it
-   * has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.
+   * has unfinished jobs, has settings from `SetLimitKey`, is paused, or has recent usage that still counts against its
+   * rate limit.
    *
    * @generated from rpc corvo.v1.LimitService.ListLimitKeys
    */

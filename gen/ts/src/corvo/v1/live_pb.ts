@@ -60,16 +60,17 @@ export type WatchRequest = Message<"corvo.v1.WatchRequest"> & {
   bulkIds: string[];
 
   /**
-   * Keeps a running count of the jobs that match this filter, returned as `new_jobs`. To count the jobs that are
-   * missing from a list on screen, set `created_after` to the time when you loaded the list.
+   * Keeps a running count of all jobs that match this filter. The count arrives in the response's `new_jobs` field. To
+   * count only the jobs that are missing from a list on screen, set `created_after` to the time when you loaded the
+   * list.
    *
    * @generated from field: corvo.v1.SearchFilter new_jobs = 4;
    */
   newJobs?: SearchFilter | undefined;
 
   /**
-   * Includes events in the updates. The filters and the starting position work as they do in `WorkerService.Subscribe`,
-   * but each list can have at most 100 entries.
+   * Selects the events to include in the updates. The filters and the starting position work as they do in
+   * `WorkerService.Subscribe`, but each list can have at most 100 entries.
    *
    * @generated from field: corvo.v1.SubscribeRequest events = 5;
    */
@@ -99,7 +100,8 @@ export const WatchRequestSchema: GenMessage<WatchRequest> = /*@__PURE__*/
 export type WatchResponse = Message<"corvo.v1.WatchResponse"> & {
   /**
    * True if this update starts a complete copy of the state, so you should discard everything that you received before.
-   * It is always true for the first update. A large state continues in the following updates.
+   * It is always true for the first update. If the copy is too large for one update, the rest arrives in the following
+   * updates, in which `whole` is false.
    *
    * @generated from field: bool whole = 1;
    */
@@ -190,8 +192,8 @@ export type WatchResponse = Message<"corvo.v1.WatchResponse"> & {
   goneJobIds: string[];
 
   /**
-   * The number of jobs that match the request's `new_jobs` filter, if it has changed. It is updated at most every 2
-   * seconds.
+   * The number of jobs that match the request's `new_jobs` filter. The number is sent only when it changes, and at most
+   * every 2 seconds.
    *
    * @generated from field: optional int64 new_jobs = 14;
    */
@@ -226,7 +228,8 @@ export type WatchResponse = Message<"corvo.v1.WatchResponse"> & {
   eventsLeftOut: bigint;
 
   /**
-   * The held jobs that are new to the inbox or have changed.
+   * The jobs that have entered the inbox or have changed. The inbox is the list of the 500 held jobs that have been
+   * waiting longest for approval.
    *
    * @generated from field: repeated corvo.v1.JobSummary held_jobs = 19;
    */
@@ -450,8 +453,9 @@ export type PollRequest = Message<"corvo.v1.PollRequest"> & {
   watch?: WatchRequest | undefined;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */

@@ -46,15 +46,17 @@ export type Namespace = Message<"corvo.v1.Namespace"> & {
   rateLimit?: RateLimit | undefined;
 
   /**
-   * The memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If there are several
-   * namespaces, a namespace cannot enqueue jobs while it uses more memory than the server has free.
+   * The memory used by the namespace's unfinished jobs, schedules and batches, in bytes. If the server has several
+   * namespaces, it rejects this namespace's new jobs while this number exceeds the server's free memory for jobs. One
+   * namespace can therefore fill at most about half of `--max-memory`.
    *
    * @generated from field: uint64 memory_bytes = 4;
    */
   memoryBytes: bigint;
 
   /**
-   * The number of the shard that stores the namespace, starting at 0. It is not set if the server has only one shard.
+   * The shard that stores the namespace. Shards are numbered from 0. The field is not set if the server has only one
+   * shard.
    *
    * @generated from field: optional int32 shard = 5;
    */
@@ -125,8 +127,9 @@ export const RateLimitSchema: GenMessage<RateLimit> = /*@__PURE__*/
  */
 export type ListNamespacesRequest = Message<"corvo.v1.ListNamespacesRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -183,7 +186,7 @@ export type CreateNamespaceRequest = Message<"corvo.v1.CreateNamespaceRequest"> 
   name: string;
 
   /**
-   * The number of the shard that will store the namespace, starting at 0. The default is the shard with the fewest
+   * The shard that will store the namespace. Shards are numbered from 0. The default is the shard with the fewest
    * namespaces. A namespace can never change shards, so the request fails if the name is already assigned to a
    * different shard, for example by an earlier API key or job.
    *
@@ -244,7 +247,8 @@ export type CreateNamespaceResponse = Message<"corvo.v1.CreateNamespaceResponse"
   status: string;
 
   /**
-   * The number of the shard that stores the namespace, starting at 0. It is not set if the server has only one shard.
+   * The shard that stores the namespace. Shards are numbered from 0. The field is not set if the server has only one
+   * shard.
    *
    * @generated from field: optional int32 shard = 3;
    */
@@ -330,8 +334,9 @@ export type GetNamespaceRateLimitRequest = Message<"corvo.v1.GetNamespaceRateLim
   name: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */

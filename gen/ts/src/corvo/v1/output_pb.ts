@@ -83,8 +83,8 @@ export type OutputEntry = Message<"corvo.v1.OutputEntry"> & {
   level: string;
 
   /**
-   * True for the first `text` or `data` entry of each execution of a step. Discard the text and data that the same
-   * `step` wrote before, because they came from an execution that did not finish.
+   * If true, discard the text and data that the same `step` wrote before, because they came from an execution that did
+   * not finish. It is true for the first `text` or `data` entry of each execution of a step.
    *
    * @generated from field: bool reset = 9;
    */
@@ -149,9 +149,10 @@ export type OutputChunk = Message<"corvo.v1.OutputChunk"> & {
   entries: OutputEntry[];
 
   /**
-   * A marker for all text and data that the handler has written outside of steps, up to the end of this chunk. Corvo
-   * stores the marker without reading it, and returns it as `output_position` when the job is fetched, so that a replay
-   * can skip that output.
+   * A string of your choice that marks how far the handler's output has come, such as a count of entries. It covers the
+   * text and data written outside of steps, up to the end of this chunk. Corvo returns the string unchanged as
+   * `output_position` when the job is fetched. The worker can then avoid sending the same output twice when the handler
+   * runs again.
    *
    * @generated from field: string position = 5;
    */
@@ -321,7 +322,8 @@ export type CreateJobTokenRequest = Message<"corvo.v1.CreateJobTokenRequest"> & 
   logs: boolean;
 
   /**
-   * Lets the token read the job's questions too. They are written for reviewers, so they are left out by default.
+   * Lets the token also read the questions that the job's steps ask a person. They are written for reviewers, so they
+   * are left out by default.
    *
    * @generated from field: bool questions = 5;
    */
@@ -335,8 +337,9 @@ export type CreateJobTokenRequest = Message<"corvo.v1.CreateJobTokenRequest"> & 
   signals: string[];
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */

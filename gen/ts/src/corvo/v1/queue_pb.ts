@@ -106,7 +106,9 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   dead: bigint;
 
   /**
-   * The number of jobs in the state `scheduled`. They are either `delayed`, or suspended until a step finishes.
+   * The number of jobs in the state `scheduled`. This includes the jobs that are waiting for their scheduled time,
+   * which the `delayed` field counts. It also includes jobs that are waiting for one of their steps, such as a sleep or
+   * a child job.
    *
    * @generated from field: int64 scheduled = 12;
    */
@@ -184,8 +186,8 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   why?: ExplainReason | undefined;
 
   /**
-   * The number of pending jobs at the start of each of the last 30 minutes, oldest first. It is included only if the
-   * request sets `trend`, and in live updates.
+   * The number of pending jobs at the start of each of the last 30 minutes, oldest first. Live updates always include
+   * this field. Other responses include it only if the request sets `trend`.
    *
    * @generated from field: repeated int64 trend = 155;
    */
@@ -278,8 +280,9 @@ export type WaitingStep = Message<"corvo.v1.WaitingStep"> & {
 
   /**
    * The step's pattern, which is its name with `*` in place of numbers, IDs and everything after a slash. For example,
-   * `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. If a queue has more
-   * than 1,000 patterns, the rest are combined in entries whose `step` is empty.
+   * `send-user42` has the pattern `send-user*`. Pass it as `waiting_step` to search for these jobs. Corvo lists up to
+   * 1,000 different step patterns per queue. Jobs that wait at any other step are counted in entries whose `step` is
+   * empty.
    *
    * @generated from field: string step = 2;
    */
@@ -342,8 +345,9 @@ export type ListWaitingStepsRequest = Message<"corvo.v1.ListWaitingStepsRequest"
   limit: number;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -455,8 +459,9 @@ export type ListQueuesRequest = Message<"corvo.v1.ListQueuesRequest"> & {
   trend: boolean;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -526,8 +531,9 @@ export type GetQueueRequest = Message<"corvo.v1.GetQueueRequest"> & {
   trend: boolean;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1170,8 +1176,9 @@ export type CountQueuesRequest = Message<"corvo.v1.CountQueuesRequest"> & {
   pattern: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1742,8 +1749,8 @@ export const QueueService: GenService<{
   },
   /**
    * Sets a queue's maximum size, counted as its pending, scheduled and retrying jobs. When the queue is full, enqueuing
-   * fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, chain steps, the children
-   * of steps or jobs created by schedules.
+   * fails with `QUEUE_FULL` and a suggested retry delay. The limit does not apply to retries, the next job of a chain,
+   * child jobs that a workflow starts, or jobs that a schedule creates.
    *
    * @generated from rpc corvo.v1.QueueService.SetDepthLimit
    */

@@ -49,8 +49,9 @@ export type PutScheduleRequest = Message<"corvo.v1.PutScheduleRequest"> & {
    * in the expression, as in `CRON_TZ=Europe/Madrid 30 2 * * *`.
    *
    * When daylight saving time skips a scheduled time, the job runs right after the clocks change. When a scheduled time
-   * occurs twice, the job runs only the first time. Expressions that cover every hour, or that have `*` or a step in
-   * the minute field, run whenever the local time matches.
+   * occurs twice, the job runs only the first time. These two rules do not apply to expressions that cover all 24
+   * hours, or that have `*` or `/` in the minute or seconds field. Such a schedule runs whenever the local time
+   * matches, so it runs at both occurrences of a repeated time.
    *
    * @generated from field: string timezone = 3;
    */
@@ -205,8 +206,9 @@ export type DeclareSchedulesRequest = Message<"corvo.v1.DeclareSchedulesRequest"
   schedules: PutScheduleRequest[];
 
   /**
-   * Makes this version of the set take effect immediately, even if a newer version exists. Use it in a deploy script
-   * that declares the set only once.
+   * Makes this version of the set take effect immediately, even if a newer version exists. Without `force`, you can
+   * return to an older version only by declaring it repeatedly for a minute, as workers do. Set `force` in a deploy
+   * script that sends a single request.
    *
    * @generated from field: bool force = 3;
    */
@@ -228,7 +230,7 @@ export type DeclareSchedulesRequest = Message<"corvo.v1.DeclareSchedulesRequest"
   allowEmpty: boolean;
 
   /**
-   * A hash that identifies this version of the set. The server sets this field and ignores any value that you send.
+   * Leave this field empty. The server replaces any value with a hash that identifies this version of the schedule set.
    *
    * @generated from field: string version = 108;
    */
@@ -580,8 +582,9 @@ export type ListSchedulesRequest = Message<"corvo.v1.ListSchedulesRequest"> & {
   pageToken: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -645,8 +648,9 @@ export type GetScheduleRequest = Message<"corvo.v1.GetScheduleRequest"> & {
   name: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -959,8 +963,9 @@ export type NextRunsRequest = Message<"corvo.v1.NextRunsRequest"> & {
   count: number;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1121,8 +1126,8 @@ export const ScheduleService: GenService<{
    * `repeat_after_ms`. The schedules keep running if no worker declares them.
    *
    * During a rolling deploy, old and new workers declare different versions of the set, and the version that appeared
-   * most recently wins. After a rollback, an older version takes over again once workers have declared it for a minute
-   * and no worker has declared the newer version.
+   * most recently wins. If you roll back the deploy, the older version takes effect again after a minute. During that
+   * minute, workers must keep declaring the older version, and none may declare the newer one.
    *
    * @generated from rpc corvo.v1.ScheduleService.DeclareSchedules
    */

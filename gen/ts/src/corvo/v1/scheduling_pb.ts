@@ -277,8 +277,9 @@ export type ListGroupsRequest = Message<"corvo.v1.ListGroupsRequest"> & {
   limit: number;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -342,15 +343,17 @@ export type GetDemandRequest = Message<"corvo.v1.GetDemandRequest"> & {
   queues: string[];
 
   /**
-   * Caps how many jobs that have limits or a group are counted in `runnable`, up to 10,000. The default is 1,000.
+   * The most jobs with limits or a group to count in `runnable`. Any further such jobs are left out of the count, while
+   * jobs without limits or a group are not capped. The default is 1,000, and the maximum is 10,000.
    *
    * @generated from field: int32 max = 2;
    */
   max: number;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -426,8 +429,8 @@ export const SchedulingService: GenService<{
   },
   /**
    * Limits the unfinished jobs of each group in a queue, so that one group cannot fill the queue. When a group is full,
-   * enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, chain steps, the children of steps
-   * or jobs created by schedules.
+   * enqueuing its jobs fails with `QUEUE_FULL`. The limit does not apply to retries, the next job of a chain, child
+   * jobs that a workflow starts, or jobs that a schedule creates.
    *
    * @generated from rpc corvo.v1.SchedulingService.SetGroupDepthLimit
    */
@@ -449,7 +452,7 @@ export const SchedulingService: GenService<{
   },
   /**
    * Returns the groups of a queue that have the most pending jobs, or the state of one group. A group is listed only
-   * while it has unfinished jobs or its own weight.
+   * while it has unfinished jobs, or while `SetGroupWeight` has given it a weight other than the default.
    *
    * @generated from rpc corvo.v1.SchedulingService.ListGroups
    */

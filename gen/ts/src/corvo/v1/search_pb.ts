@@ -51,8 +51,8 @@ export type SearchFilter = Message<"corvo.v1.SearchFilter"> & {
   state: string[];
 
   /**
-   * Matches jobs with this priority: `critical`, `high`, `normal`, or a digit from `3` to `9`. Unknown values mean
-   * `normal`.
+   * Matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the
+   * digits `3` to `9`. Unknown values mean `normal`.
    *
    * @generated from field: string priority = 3;
    */
@@ -355,8 +355,8 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
   state: string[];
 
   /**
-   * Matches jobs with this priority: `critical`, `high`, `normal`, or a digit from `3` to `9`. Unknown values mean
-   * `normal`.
+   * Matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the
+   * digits `3` to `9`. Unknown values mean `normal`.
    *
    * @generated from field: string priority = 3;
    */
@@ -660,9 +660,9 @@ export type SearchJobsRequest = Message<"corvo.v1.SearchJobsRequest"> & {
   cursor: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`. By default, it waits up to one second for all
-   * earlier writes.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`. By default, it waits up to one second for all earlier writes.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -962,8 +962,8 @@ export type JobSummary = Message<"corvo.v1.JobSummary"> & {
   why?: ExplainReason | undefined;
 
   /**
-   * The limits, current iteration and cost of an agent job, except for `iteration_timeout`. This field is not set for
-   * other jobs.
+   * The limits, current iteration and cost of an agent job. The limit `iteration_timeout` is left out. For jobs that
+   * are not agent jobs, `agent` is not set.
    *
    * @generated from field: corvo.v1.AgentState agent = 107;
    */
@@ -1019,8 +1019,9 @@ export type SearchFulltextRequest = Message<"corvo.v1.SearchFulltextRequest"> & 
   limit: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1235,9 +1236,9 @@ export type CountJobsRequest = Message<"corvo.v1.CountJobsRequest"> & {
   limit: number;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`. By default, it waits up to one second for all
-   * earlier writes.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`. By default, it waits up to one second for all earlier writes.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1362,8 +1363,8 @@ export const SearchService: GenService<{
    * Returns the jobs whose payload or tags contain all the words that you search for, newest first. If there are no
    * such jobs, it returns jobs that contain the text anywhere in their payload, tags or queue name. A compound term
    * such as `order_1` must match exactly. The results stop after 1 MiB of payloads, even if `limit` has not been
-   * reached. Word matching ignores case and accents. The search reads the payloads of queues that have no text index
-   * (see `SetTextIndex`).
+   * reached. Word matching ignores case and accents. In a queue without a text index (see `SetTextIndex`), the search
+   * finds the same jobs but is slower, because it has to read their payloads.
    *
    * @generated from rpc corvo.v1.SearchService.SearchFulltext
    */

@@ -25,8 +25,9 @@ export const file_corvo_v1_stats: GenFile = /*@__PURE__*/
  */
 export type GetThroughputRequest = Message<"corvo.v1.GetThroughputRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -138,8 +139,9 @@ export type GetStatsRequest = Message<"corvo.v1.GetStatsRequest"> & {
   to?: Timestamp | undefined;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -295,14 +297,16 @@ export type StatsPoint = Message<"corvo.v1.StatsPoint"> & {
   scheduled: bigint;
 
   /**
-   * A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket of `bounds_ms`.
+   * A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket. The response's
+   * `bounds_ms` gives the buckets' upper bounds in milliseconds.
    *
    * @generated from field: repeated int64 wait = 14;
    */
   wait: bigint[];
 
   /**
-   * A histogram of how long attempts ran. Each entry is the number of attempts in one bucket of `bounds_ms`.
+   * A histogram of how long attempts ran. Each entry is the number of attempts in one bucket. The response's
+   * `bounds_ms` gives the buckets' upper bounds in milliseconds.
    *
    * @generated from field: repeated int64 run = 15;
    */
@@ -337,8 +341,9 @@ export type ListErrorGroupsRequest = Message<"corvo.v1.ListErrorGroupsRequest"> 
   limit: number;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -502,9 +507,9 @@ export type CompareErrorGroupRequest = Message<"corvo.v1.CompareErrorGroupReques
   id: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`. By default, it waits up to one second for all
-   * earlier writes.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`. By default, it waits up to one second for all earlier writes.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -525,7 +530,8 @@ export const CompareErrorGroupRequestSchema: GenMessage<CompareErrorGroupRequest
  */
 export type CompareErrorGroupResponse = Message<"corvo.v1.CompareErrorGroupResponse"> & {
   /**
-   * Up to 20 values that are more common among the failed jobs, largest difference first.
+   * Up to 20 tag values, payload values or priorities that are more common among failed jobs than among completed jobs,
+   * largest difference first.
    *
    * @generated from field: repeated corvo.v1.ErrorFact facts = 1;
    */
@@ -561,7 +567,7 @@ export const CompareErrorGroupResponseSchema: GenMessage<CompareErrorGroupRespon
   messageDesc(file_corvo_v1_stats, 10);
 
 /**
- * A field value that is more common among failed jobs than among completed jobs.
+ * A tag value, payload value or priority that is more common among failed jobs than among completed jobs.
  *
  * @generated from message corvo.v1.ErrorFact
  */
@@ -581,14 +587,14 @@ export type ErrorFact = Message<"corvo.v1.ErrorFact"> & {
   value: string;
 
   /**
-   * The fraction of the failed jobs that have this value, from 0 to 1.
+   * The fraction of the failed jobs in which the field has this value, from 0 to 1.
    *
    * @generated from field: double failed = 3;
    */
   failed: number;
 
   /**
-   * The fraction of the completed jobs that have this value, from 0 to 1.
+   * The fraction of the completed jobs in which the field has this value, from 0 to 1.
    *
    * @generated from field: double completed = 4;
    */

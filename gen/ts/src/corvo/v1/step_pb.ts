@@ -57,8 +57,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   resultJson: string;
 
   /**
-   * The error message of a failed step. For an open `run` step, this is the error of its latest attempt. For a `wait`
-   * step, it is the reason why the step skipped a signal.
+   * The error message of a failed step. For a step that runs a function and has not finished, this is the error of its
+   * latest attempt. For a `wait` step, it is the reason why the step skipped a signal.
    *
    * @generated from field: string error = 5;
    */
@@ -75,24 +75,25 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   errorReason: string;
 
   /**
-   * The highest version among the results that the handler had received when it started this step. This step
-   * follows every completed step whose `finished_version` is between 1 and this value. It also follows every failed
-   * step whose `handled_version` is in that range.
+   * Tells you which other steps came before this step. It is the highest version among the steps whose outcomes the
+   * handler had received when it started this step. A completed step came before this step if its `finished_version` is
+   * between 1 and this value. A failed step came before this step if its `handled_version` is between 1 and this value.
    *
    * @generated from field: uint32 after_version = 7;
    */
   afterVersion: number;
 
   /**
-   * The version at which the record was created. The version of a job's steps increases with every change to a record.
-   * Sort by this field to list steps in the order of their creation.
+   * The `version` of the job's steps when this record was created. That version is a counter that increases with every
+   * change to one of the job's step records. Sort by this field to list steps in the order of their creation.
    *
    * @generated from field: uint32 created_version = 8;
    */
   createdVersion: number;
 
   /**
-   * The version at which the step finished, or 0 while it is open.
+   * The `version` of the job's steps when this step finished, or 0 if it has not finished. A step that finished later
+   * has a higher number.
    *
    * @generated from field: uint32 finished_version = 9;
    */
@@ -155,8 +156,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   trigger: WaitTrigger;
 
   /**
-   * The name of the signal or step that completed the wait. If a step completed the wait, its result is in its own
-   * record.
+   * For a step that waits for signals or other steps, the name of the signal or step that ended the wait. If another
+   * step ended the wait, you find the result in that other step's record.
    *
    * @generated from field: string trigger_name = 18;
    */
@@ -184,8 +185,9 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   note: string;
 
   /**
-   * The ID of the child job that the step enqueued. If the step failed or was cancelled, retrying the job reopens the
-   * step and resumes this child, which keeps its steps and holds. Only `from_step` and `from_start` start a new child.
+   * The ID of the child job that the step enqueued. If the step failed or was cancelled, retrying the parent job
+   * resumes this same child. The child keeps its recorded steps and any holds that it has. Only `from_step` and
+   * `from_start` start a new child.
    *
    * @generated from field: string child_job_id = 22;
    */
@@ -213,7 +215,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   reservedUsd: number;
 
   /**
-   * True if the cost includes a whole reservation, because the worker did not report the real cost.
+   * True if the worker did not report the real cost, so Corvo charged the whole amount that the step had reserved with
+   * `reserve_usd`.
    *
    * @generated from field: bool cost_estimated = 26;
    */
@@ -227,16 +230,17 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   holdId: string;
 
   /**
-   * The version at which the handler went on to another step after it had received this step's failure, or 0 if it has
-   * not done so. A plain retry does not run such a step again.
+   * Set once the handler has caught this step's failure and gone on to another step, and 0 until then. The value is the
+   * `version` of the job's steps at that moment. A plain retry does not run such a step again.
    *
    * @generated from field: uint32 handled_version = 30;
    */
   handledVersion: number;
 
   /**
-   * The highest version among the results that the handler had received when it got this step's failure. It is set
-   * together with `handled_version`, so that a replay gets the failure at the same point.
+   * Records which other results the handler had already received when it got this step's failure. It is the highest
+   * version among them, counted in the same way as for `after_version`. It is set once the handler goes on to another
+   * step. When the handler runs again, the worker uses this value to deliver results and failures in the same order.
    *
    * @generated from field: uint32 received_version = 31;
    */
@@ -264,7 +268,8 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   maxAttempts: number;
 
   /**
-   * True if the function started during a replay, which usually means that newer code has added the step.
+   * True if this step started while the handler was still replaying steps that were recorded earlier. This usually
+   * means that newer code has inserted the step before them.
    *
    * @generated from field: bool inserted = 35;
    */
@@ -278,52 +283,56 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   skippedSignals: number;
 
   /**
-   * True if only a forced cancellation of the job stops this function or child.
+   * True if this step keeps running when its job is cancelled, unless the cancellation uses `force`.
    *
    * @generated from field: bool uncancellable = 37;
    */
   uncancellable: boolean;
 
   /**
-   * True if the step's child job has finished without completing a step that may have been meant to undo earlier work.
+   * True if some of the child job's work may not have been undone. The child ended without completing a step that may
+   * have been an undo, such as a refund.
    *
    * @generated from field: bool child_undo_unfinished = 38;
    */
   childUndoUnfinished: boolean;
 
   /**
-   * The step's idempotency key if the step has an undo, which runs if the job fails permanently or is cancelled.
+   * The step's idempotency key, which is passed to the step's undo. It is empty if the step has no undo. An undo is a
+   * function that reverses the step if the job fails permanently or is cancelled.
    *
    * @generated from field: string undo_key = 39;
    */
   undoKey: string;
 
   /**
-   * The version at which `undo_key` was set.
+   * The `version` of the job's steps when `undo_key` was set. That version counts the changes to the job's step
+   * records.
    *
    * @generated from field: uint32 undo_version = 40;
    */
   undoVersion: number;
 
   /**
-   * True if the step's child job has ended without undoing its steps. This job's undos do not run until the child has
-   * undone them.
+   * True if the step's child job has ended without undoing its steps. This job cannot undo its own steps until the
+   * child's steps have been undone.
    *
    * @generated from field: bool blocks_rollback = 41;
    */
   blocksRollback: boolean;
 
   /**
-   * The version at which `blocks_rollback`, `child_has_undos` or `child_undone` last changed after the step had
-   * finished.
+   * The `version` of the job's steps when Corvo last learned more about the child job's rollback, after this step had
+   * finished. It is updated when `blocks_rollback`, `child_has_undos` or `child_undone` changes.
    *
    * @generated from field: uint32 child_checked_version = 42;
    */
   childCheckedVersion: number;
 
   /**
-   * True if the step's child job, or one of its descendants, has completed steps that have undos. A completed job does
-   * not run its undos, so a rollback stops at this step unless the step has its own undo.
+   * True if the step's child job, or one of its descendants, has completed steps that have undos. A completed child
+   * does not roll back with its parent. The parent's rollback therefore cannot get past this step unless you give the
+   * step an undo.
    *
    * @generated from field: bool child_has_undos = 43;
    */
@@ -339,8 +348,9 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
 
   /**
    * True if the work of the step's child job has already been undone, so the step's own undo does not run. Either the
-   * child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. In a
-   * rollback, the server records the skipped undo as a completed step `NAME~undo`, which has this field too.
+   * child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. If this job
+   * rolls back, the server records the step's undo as completed without running it. That record is named `NAME~undo`,
+   * and has this field too.
    *
    * @generated from field: bool child_undone = 45;
    */
@@ -356,7 +366,7 @@ export const StepRecordSchema: GenMessage<StepRecord> = /*@__PURE__*/
 
 /**
  * A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
- * and `skip_signal`, or only `undo_key`.
+ * and `skip_signal`. The only exception is a write that just adds `undo_key` to a recorded step.
  *
  * @generated from message corvo.v1.StepWrite
  */
@@ -369,16 +379,18 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
   name: string;
 
   /**
-   * The highest version among the results that the handler had received when it started the step. With `handled`, send
-   * the highest version at the time when the handler received the failure. With `skip_signal`, it is the wait's
-   * `finished_version`.
+   * Tells Corvo which steps came before this step. Send the highest version among the steps whose outcomes the handler
+   * had received when it started this step. Use `finished_version` for a completed step and `handled_version` for a
+   * failed step. If you set `handled`, send that number as it was when the handler received this step's failure. If you
+   * set `skip_signal`, send the `finished_version` from this step's own record.
    *
    * @generated from field: uint32 after_version = 2;
    */
   afterVersion: number;
 
   /**
-   * Records the outcome of a function, and replaces the step's reservation with its real cost.
+   * Records the result or error of the step's function. If the step has reserved money with `reserve_usd`, its real
+   * cost replaces that amount.
    *
    * @generated from field: corvo.v1.StepOutcome run = 3;
    */
@@ -399,53 +411,57 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
   call?: StepCall | undefined;
 
   /**
-   * Reserves this many US dollars in every budget that covers the job, before the step's function runs. The reservation
-   * was granted if the step's record is then open and has `reserved_usd`. If the lease ends before `run` or `settle`
-   * reports the real cost, the whole amount is charged.
+   * Reserves this many US dollars in every budget that covers the job, before the step's function runs. To see whether
+   * you got the money, check that the step's record in the response has the state `open` and a `reserved_usd`. If the
+   * lease ends before `run` or `settle` reports the real cost, the whole amount is charged.
    *
    * @generated from field: double reserve_usd = 6;
    */
   reserveUsd: number;
 
   /**
-   * Replaces the step's reservation with this usage and leaves the step open. Send it when the function has failed and
-   * will be retried. Without a reservation, only the first report for a step counts under each lease.
+   * Charges this usage without finishing the step, and frees any money that the step has reserved with `reserve_usd`.
+   * Send it when the step's function has failed and will be retried. If the step has no money reserved, only its first
+   * `settle` or retryable failure counts under each lease.
    *
    * @generated from field: corvo.v1.UsageReport settle = 7;
    */
   settle?: UsageReport | undefined;
 
   /**
-   * Reports that the handler has received this step's failure, and is about to start another step. Wait for the
-   * response before you start that step. If this step has not failed, the update fails with `STEP_CHANGED`.
-   * If the job's children are still being cancelled with it, the failure is not marked as handled, and the result's
-   * `action` is `suspended`.
+   * Set this when the handler has caught this step's failure and is about to start another step. Corvo marks the
+   * failure as handled, so that a plain retry does not run the failed step again. Wait for the response before you
+   * start the next step. If the step in `name` has not failed, the update fails with `STEP_CHANGED`. If the job is
+   * being cancelled and its children have not finished cancelling, the failure is not marked as handled. The result's
+   * `action` is then `suspended`, and you must stop the handler.
    *
    * @generated from field: bool handled = 10;
    */
   handled: boolean;
 
   /**
-   * Reports that the step's function is about to run. Run the function only if the step's record is open after this
-   * update. If the attempt fails or its lease expires before the function's outcome is recorded, that counts as a
-   * failed attempt of the step.
+   * Reports that the step's function is about to run. Run the function only if the step's `state` is `open` after this
+   * update. If the job's attempt fails or its lease expires before you record the function's outcome, the step uses up
+   * one of its own attempts.
    *
    * @generated from field: bool begin = 11;
    */
   begin: boolean;
 
   /**
-   * Cancels the open step with this name, or a function that has no record yet. A cancelled wait consumes no signal,
-   * and the child of a cancelled call is cancelled too unless it is detached. A failure that the handler has not
-   * received is cancelled as well, so that a retry does not run that step again.
+   * Cancels the step in `name` if it has not finished. This also works for a step that runs a function and has not been
+   * recorded yet. A cancelled wait consumes no signal, and the child of a cancelled call is cancelled too unless it is
+   * detached. If the step has failed and the handler has not received the error, the step also becomes `cancelled`, so
+   * that a retry does not run it again.
    *
    * @generated from field: bool cancel = 12;
    */
   cancel: boolean;
 
   /**
-   * Skips the signal that has completed this wait. The value is the reason for skipping it. The wait then continues
-   * until its original deadline. If a later step has already followed the signal, the update fails with `STEP_CHANGED`.
+   * Your reason for discarding the signal that this step has received. If you set it, the step drops the signal and
+   * waits again until its original deadline. If the job has already gone on to another step with that signal, the
+   * update fails with `STEP_CHANGED`.
    *
    * @generated from field: string skip_signal = 13;
    */
@@ -459,26 +475,29 @@ export type StepWrite = Message<"corvo.v1.StepWrite"> & {
   maxAttempts: number;
 
   /**
-   * True if the function started before the handler had reached the end of its replay. Such a step does not count as
-   * progress, so it does not give the job new attempts.
+   * Set this if the step started while the handler was still replaying recorded steps, for example because newer code
+   * inserted it before them. Finishing a step normally restarts the job's count of attempts, but finishing an inserted
+   * step does not.
    *
    * @generated from field: bool inserted = 15;
    */
   inserted: boolean;
 
   /**
-   * Lets a function or a call start and finish although its job has been asked to cancel, for example because it is a
-   * refund. A forced cancellation still stops it. Send `begin` for such a function. A wait cannot have this field.
+   * Lets the step start and finish although its job has been asked to cancel. Use it for a step such as a refund. A
+   * forced cancellation still stops the step. If the step runs a function, send this field with `begin` before the
+   * function starts. You cannot combine this field with `wait`.
    *
    * @generated from field: bool uncancellable = 16;
    */
   uncancellable: boolean;
 
   /**
-   * Declares that the step has an undo. The value is the step's idempotency key, which the undo receives. Send it with
-   * `begin`, `reserve_usd` or `call`, or by itself for a step that was recorded without the key. A step that never
-   * starts has nothing to undo, so its record does not get the key. A step with an undo can have a name of up to 250
-   * bytes, and its child cannot be detached.
+   * The idempotency key that the worker uses for this step. Set it if the step has an undo, which is a function that
+   * reverses the step and receives this key. Send it with `begin`, `reserve_usd` or `call`. To add an undo to a step
+   * that is already recorded, send only `name` and this field. If the step never starts, Corvo does not store
+   * `undo_key`, and the undo does not run. If you set this field, `name` can have at most 250 bytes, and you cannot set
+   * `call.detached`.
    *
    * @generated from field: string undo_key = 17;
    */
@@ -528,8 +547,9 @@ export type StepOutcome = Message<"corvo.v1.StepOutcome"> & {
   usage?: UsageReport | undefined;
 
   /**
-   * True if another attempt could succeed. If the step has attempts left, its record stays open, and you must fail the
-   * job's attempt with the same error. Only the first such report for a step counts under each lease.
+   * True if another attempt could succeed. If the step has attempts left, it stays in the state `open`. You must then
+   * call `Fail` for the job with the same error. Only the step's first retryable failure or `settle` counts under each
+   * lease, unless the step has reserved money again.
    *
    * @generated from field: bool retryable = 5;
    */
@@ -552,7 +572,8 @@ export const StepOutcomeSchema: GenMessage<StepOutcome> = /*@__PURE__*/
   messageDesc(file_corvo_v1_step, 2);
 
 /**
- * What a step waits for. Whichever happens first completes the step. A sleep has only a timeout or a deadline.
+ * What a step waits for: signals, other steps, a person's answer or a deadline. The first of these to arrive completes
+ * the step. A sleep has only a timeout or a deadline.
  *
  * @generated from message corvo.v1.StepWait
  */
@@ -565,7 +586,8 @@ export type StepWait = Message<"corvo.v1.StepWait"> & {
   signals: string[];
 
   /**
-   * The names of recorded steps of this job. The first of them to finish completes this step.
+   * The names of other steps to wait for, which this job must already have recorded. The first of them to finish
+   * completes this step.
    *
    * @generated from field: repeated string steps = 2;
    */
@@ -610,8 +632,9 @@ export const StepWaitSchema: GenMessage<StepWait> = /*@__PURE__*/
 export type StepCall = Message<"corvo.v1.StepCall"> & {
   /**
    * The job to enqueue. A child is always a new job, so it cannot have `unique_key`, `idempotency_key`, `depends_on`,
-   * `chain` or `batch_id`. It gets its parent's priority and group unless it has its own, and its tags are added to its
-   * parent's. Its cost also counts against its ancestors and their budgets.
+   * `chain` or `batch_id`. The child gets its parent's priority and group unless it has its own. It also gets its
+   * parent's tags, in addition to its own. The cost that the child reports also counts towards the cost limits and
+   * budgets of its parent and earlier ancestors.
    *
    * @generated from field: corvo.v1.EnqueueRequest job = 1;
    */
@@ -625,8 +648,9 @@ export type StepCall = Message<"corvo.v1.StepCall"> & {
   detached: boolean;
 
   /**
-   * Identifies the child's queue and payload. If the step was recorded with another fingerprint, the update fails with
-   * `STEP_CHANGED`. An empty fingerprint matches any fingerprint.
+   * A string that the worker computes from the child's queue and payload, such as a hash, to detect a change to either.
+   * If the step was recorded with another fingerprint, the update fails with `STEP_CHANGED`. An empty fingerprint
+   * matches any fingerprint.
    *
    * @generated from field: string fingerprint = 3;
    */
@@ -661,7 +685,9 @@ export type Suspension = Message<"corvo.v1.Suspension"> & {
   count: number;
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+   * Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+   * It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+   * 429.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -710,34 +736,36 @@ export type StepUpdate = Message<"corvo.v1.StepUpdate"> & {
   cursor: string;
 
   /**
-   * Gives up the lease after recording the steps, without using up an attempt. The job is `scheduled` until the
-   * condition is met, or `held` while it waits for an answer. If the condition is already met, the job becomes
-   * `pending`.
+   * Gives up the lease after recording the steps, without using up an attempt. The value names the steps that the job
+   * waits for. The job is `scheduled` until enough of them have finished, or `held` while it waits for a person's
+   * answer. If enough have already finished, the job becomes `pending`.
    *
    * @generated from field: corvo.v1.Suspension suspend = 5;
    */
   suspend?: Suspension | undefined;
 
   /**
-   * True if the job has running functions whose outcomes are not in this update. A budget then does not hold the job
-   * yet.
+   * True if the job has running functions whose outcomes are not in this update. If an exceeded budget would hold the
+   * job, the result's `action` is then `snooze` instead, so that the work of those functions is not lost.
    *
    * @generated from field: bool has_running_steps = 6;
    */
   hasRunningSteps: boolean;
 
   /**
-   * How many more new steps will follow in later updates, if you split a long list of calls over several updates. If
-   * the job has no room for all the steps, this update is rejected, so that no child job starts needlessly.
+   * If you start many child jobs over several updates, the number of steps that the later updates will add. This update
+   * is rejected if the total would exceed the limit on steps per job, so that no child job starts needlessly.
    *
    * @generated from field: uint32 further_steps = 7;
    */
   furtherSteps: number;
 
   /**
-   * Reports that a branch of the handler called a step this many milliseconds after the worker had begun to suspend the
-   * job. Send it with `suspend`, or by itself afterwards with the same `fence`. Unless `linger_ms` already allows for
-   * such a delay, the server raises `linger_ms` and wakes the job.
+   * Reports that the worker suspended the job too early, because concurrent code in the handler was still about to call
+   * a step. The value is how many milliseconds after the start of the suspension that call came. Send it with
+   * `suspend`, or by itself afterwards with the same `fence`. The server wakes the job so that the step can run, and
+   * raises `linger_ms`, the time that a worker waits before it suspends the job. It does neither if `linger_ms` is
+   * already long enough for the reported delay.
    *
    * @generated from field: uint32 late_ms = 8;
    */
@@ -817,14 +845,16 @@ export type StepUpdateResult = Message<"corvo.v1.StepUpdateResult"> & {
   cursor: string;
 
   /**
-   * The version of the job's steps at `cursor`. It increases with every change to a record.
+   * A counter that increases with every change to one of the job's step records. This is its value at the point that
+   * `cursor` marks.
    *
    * @generated from field: uint32 version = 5;
    */
   version: number;
 
   /**
-   * True if this result does not have all changes. Call `ListSteps` with `cursor` to get the rest.
+   * True if `steps` does not contain all of the step records that have changed. Call `ListSteps` with `cursor` to get
+   * the rest.
    *
    * @generated from field: bool has_more = 6;
    */
@@ -838,23 +868,26 @@ export type StepUpdateResult = Message<"corvo.v1.StepUpdateResult"> & {
   attemptsLeft: number;
 
   /**
-   * How many milliseconds to wait for the actions `resend` and `snooze`.
+   * If `action` is `resend`, how many milliseconds to wait before you send the update again. If it is `snooze`, how
+   * many milliseconds to delay the job.
    *
    * @generated from field: uint32 retry_after_ms = 8;
    */
   retryAfterMs: number;
 
   /**
-   * What the worker has to do. Without an `error`, it is `snooze` if a budget makes the job wait, `lease_lost` if a
-   * budget has stopped the job, and `suspended` if the job has to wait for its children. The outcomes of functions were
-   * recorded in all three cases.
+   * What the worker has to do. Three actions can occur without an `error`, and each means that you must stop the
+   * handler. With `snooze`, a budget makes the job wait, so release it with a delay of `retry_after_ms`. With
+   * `lease_lost`, a budget has held or cancelled the job. With `suspended`, the job is waiting for its children. In all
+   * three cases, the step outcomes that you sent in `run` were recorded.
    *
    * @generated from field: corvo.v1.StepAction action = 9;
    */
   action: StepAction;
 
   /**
-   * True if the job has been asked to cancel. Send `begin` before you run a function.
+   * True if the job has been asked to cancel. From then on, write each step with `begin` before you run its function,
+   * so that Corvo can cancel the step instead.
    *
    * @generated from field: bool cancelling = 10;
    */
@@ -926,8 +959,9 @@ export type ListStepsRequest = Message<"corvo.v1.ListStepsRequest"> & {
   cursor: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -997,7 +1031,8 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
   cursor: string;
 
   /**
-   * The version of the job's steps at `cursor`. It increases with every change to a record.
+   * A counter that increases with every change to one of the job's step records. This is its value at the point that
+   * `cursor` marks.
    *
    * @generated from field: uint32 version = 3;
    */
@@ -1026,9 +1061,10 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
   unreadSignals: UnreadSignal[];
 
   /**
-   * How many times a retry or a revision has made each completed step run again, keyed by step name. This number is the
-   * step's generation. Steps that are not listed have the generation 0. The generation is part of the step's
-   * idempotency key. Only a response that starts from the beginning has this field.
+   * How many times each completed step was made to run again, keyed by step name. That happens when you retry the job,
+   * or when a reviewer sends it back with `RejectJob`. This number is the step's generation. Steps that are not listed
+   * have the generation 0. The generation is part of the step's idempotency key. This field is set only if you sent no
+   * `cursor`, or if `restarted` is true.
    *
    * @generated from field: map<string, uint32> generations = 7;
    */
@@ -1036,7 +1072,7 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
 
   /**
    * For an imported job, the prefix of its steps' idempotency keys, which replaces `JOB_ID/ITERATION`. The keys are
-   * therefore the same as before the export. Only a response that starts from the beginning has this field.
+   * therefore the same as before the export. This field is set only if you sent no `cursor`, or if `restarted` is true.
    *
    * @generated from field: string key_prefix = 8;
    */
@@ -1086,7 +1122,7 @@ export type PreviewRetryRequest = Message<"corvo.v1.PreviewRetryRequest"> & {
   fromStart: boolean;
 
   /**
-   * Previews a retry that keeps the records of all other steps.
+   * Previews a retry that keeps the results of all steps except the one in `from_step`.
    *
    * @generated from field: bool keep_steps = 4;
    */
@@ -1100,8 +1136,9 @@ export type PreviewRetryRequest = Message<"corvo.v1.PreviewRetryRequest"> & {
   force: boolean;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -1144,8 +1181,9 @@ export type PreviewedStep = Message<"corvo.v1.PreviewedStep"> & {
 
   /**
    * True if the step's function gets a new idempotency key, so that other services perform its action a second time.
-   * This happens if the function has completed, or if the handler ran further steps after the function failed or was
-   * cancelled. For a call, it is true if a new child starts, and false if the call continues its child.
+   * The retry gives a new key to a completed function that runs again. It can also give one to a failed or cancelled
+   * function, if the handler went on to further steps afterwards. For a step that started a child job, this field is
+   * true if the retry starts a new child, and false if the same child resumes.
    *
    * @generated from field: bool new_key = 4;
    */
@@ -1173,7 +1211,7 @@ export type PreviewRetryResponse = Message<"corvo.v1.PreviewRetryResponse"> & {
   repeatedSteps: PreviewedStep[];
 
   /**
-   * The steps that return their recorded result or error.
+   * The steps that the retry does not run again. The handler gets their recorded result or error instead.
    *
    * @generated from field: repeated corvo.v1.PreviewedStep kept_steps = 2;
    */
@@ -1209,7 +1247,7 @@ export type SignalJobRequest = Message<"corvo.v1.SignalJobRequest"> & {
   jobId: string;
 
   /**
-   * The queue of the job that holds `unique_key`.
+   * The job's queue. Set it together with `unique_key` if you do not send `job_id`.
    *
    * @generated from field: string queue = 2;
    */
@@ -1237,7 +1275,8 @@ export type SignalJobRequest = Message<"corvo.v1.SignalJobRequest"> & {
   valueJson: string;
 
   /**
-   * Applies a job token's lower limits on unread signals. The server sets this field if the caller has a job token.
+   * The server sets this field if the caller uses a token from `CreateJobToken`. Such a caller may leave fewer unread
+   * signals on a job than other callers may.
    *
    * @generated from field: bool from_token = 6;
    */
@@ -1522,7 +1561,7 @@ export const WaitTriggerSchema: GenEnum<WaitTrigger> = /*@__PURE__*/
   enumDesc(file_corvo_v1_step, 2);
 
 /**
- * What a worker has to do after an update.
+ * What a worker has to do with a job after it has called `WriteSteps` for that job.
  *
  * @generated from enum corvo.v1.StepAction
  */
@@ -1570,7 +1609,7 @@ export enum StepAction {
   LEASE_LOST = 5,
 
   /**
-   * The function's result cannot be stored. Record the step as failed, with the error's message and the reason
+   * Record the step as failed, because its result is too large to store. Use the error's message and the reason
    * `TOO_LARGE`.
    *
    * @generated from enum value: STEP_ACTION_FAIL_STEP = 6;
@@ -1634,11 +1673,11 @@ export const StepService: GenService<{
     output: typeof PreviewRetryResponseSchema;
   },
   /**
-   * Sends a signal to an unfinished job. The signal completes a step that is waiting for its name. If several steps are
-   * waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step gets it. If no step
-   * is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects signals with
-   * `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with `QUOTA_EXCEEDED`. A
-   * job can keep up to 1,000 signals and 4 MiB under one name.
+   * Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
+   * several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
+   * gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
+   * signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
+   * `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
    *
    * @generated from rpc corvo.v1.StepService.SignalJob
    */

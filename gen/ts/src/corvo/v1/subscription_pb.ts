@@ -62,7 +62,7 @@ export type Subscription = Message<"corvo.v1.Subscription"> & {
   mode: string;
 
   /**
-   * The name of the group that the subscription belongs to. It applies only in the `group` mode.
+   * The name of a group of subscriptions that take turns receiving notifications. It applies only in the `group` mode.
    *
    * @generated from field: string group = 6;
    */
@@ -169,8 +169,9 @@ export type ListSubscriptionsRequest = Message<"corvo.v1.ListSubscriptionsReques
   cursor: string;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -266,8 +267,9 @@ export type CreateSubscriptionRequest = Message<"corvo.v1.CreateSubscriptionRequ
   minIntervalSeconds: number;
 
   /**
-   * How many seconds from now the subscription should expire. The default is 300. If your credentials expire sooner,
-   * the subscription expires with them, but not before 300 seconds have passed.
+   * How many seconds from now the subscription should expire. The default is 300. If you ask for more than 300 seconds
+   * and your credentials expire before that time, the subscription expires with them. Even then, it lasts at least 300
+   * seconds.
    *
    * @generated from field: int32 ttl_seconds = 6;
    */
@@ -339,8 +341,9 @@ export type RenewSubscriptionRequest = Message<"corvo.v1.RenewSubscriptionReques
   id: string;
 
   /**
-   * How many seconds from now the subscription should expire. The default is 300. If your credentials expire sooner,
-   * the subscription expires with them, but not before 300 seconds have passed.
+   * How many seconds from now the subscription should expire. The default is 300. If you ask for more than 300 seconds
+   * and your credentials expire before that time, the subscription expires with them. Even then, it lasts at least 300
+   * seconds.
    *
    * @generated from field: int32 ttl_seconds = 2;
    */
@@ -457,7 +460,8 @@ export const DeleteSubscriptionResponseSchema: GenMessage<DeleteSubscriptionResp
  * `pending` and `sent_at`. The notification is sent at most once, and the worker must still fetch the job. If the
  * subscription has a secret, notifications are signed in the same way as webhook deliveries.
  *
- * Notifications stop while the API key that created or last renewed the subscription lacks permission to create it.
+ * A subscription depends on the API key that created or last renewed it. If that key loses the permission to create
+ * such a subscription, notifications stop until it has the permission again.
  *
  * @generated from service corvo.v1.SubscriptionService
  */

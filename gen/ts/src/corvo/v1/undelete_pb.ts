@@ -74,8 +74,9 @@ export type FindMissingJobsRequest = Message<"corvo.v1.FindMissingJobsRequest"> 
   jobs: BackedUpJob[];
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -96,7 +97,8 @@ export const FindMissingJobsRequestSchema: GenMessage<FindMissingJobsRequest> = 
  */
 export type FindMissingJobsResponse = Message<"corvo.v1.FindMissingJobsResponse"> & {
   /**
-   * The positions in `jobs`, counted from 0, of the jobs that the server no longer has, except for those in `expired`.
+   * The jobs that the server no longer has, as zero-based positions in the request's `jobs` list. Jobs that are past
+   * their queue's retention are listed in `expired` instead.
    *
    * @generated from field: repeated uint32 missing = 1;
    */
@@ -152,17 +154,19 @@ export const FindMissingJobsResponseSchema: GenMessage<FindMissingJobsResponse> 
  */
 export type UndeleteJobsRequest = Message<"corvo.v1.UndeleteJobsRequest"> & {
   /**
-   * The copies that `corvo undelete` has made from a backup. Their format is internal, and belongs to one version of
-   * Corvo.
+   * The jobs to restore, each as an encoded copy that `corvo undelete` has made from a backup. The format is internal,
+   * and belongs to one version of Corvo.
    *
    * @generated from field: repeated bytes copies = 1;
    */
   copies: Uint8Array[];
 
   /**
-   * The log index up to which you know that these jobs have stayed deleted. If another request has brought jobs back to
-   * the namespace since then, this request fails with `WRONG_STATE`, because those jobs may have run. If you omit the
-   * field, the copies count as outdated, and unfinished jobs come back held.
+   * The position in the replicated log up to which the backup shows that these jobs stayed deleted. After the first
+   * request, send the `known_index` from the previous response. If another request has brought jobs back to the
+   * namespace since that position, this request fails with `WRONG_STATE`, because those jobs may have run. If you omit
+   * the field, Corvo assumes that the jobs may have run since the backup was taken, so it restores unfinished jobs as
+   * held.
    *
    * @generated from field: uint64 known_index = 2;
    */
@@ -191,7 +195,7 @@ export const UndeleteJobsRequestSchema: GenMessage<UndeleteJobsRequest> = /*@__P
   messageDesc(file_corvo_v1_undelete, 3);
 
 /**
- * The outcome for one job copy.
+ * The result of trying to restore one deleted job.
  *
  * @generated from message corvo.v1.UndeletedJob
  */
@@ -204,7 +208,7 @@ export type UndeletedJob = Message<"corvo.v1.UndeletedJob"> & {
   jobId: string;
 
   /**
-   * The state in which the job has come back. It is empty if the copy was skipped.
+   * The state in which the job has come back. It is empty if the job was not restored, in which case `notes` says why.
    *
    * @generated from field: string state = 2;
    */
@@ -232,22 +236,25 @@ export const UndeletedJobSchema: GenMessage<UndeletedJob> = /*@__PURE__*/
  */
 export type UndeleteJobsResponse = Message<"corvo.v1.UndeleteJobsResponse"> & {
   /**
-   * How many of the copies the server has handled. Send the remaining copies again.
+   * How many entries of the request's `copies` the server has restored or skipped, counted from the start of the list.
+   * Send the remaining entries in another request.
    *
    * @generated from field: uint32 handled = 1;
    */
   handled: number;
 
   /**
-   * The outcomes of the handled copies. The list also has the new outcomes of jobs that were undeleted earlier and held
-   * until one of these copies came back.
+   * What happened to each job that the server restored or skipped. A job that was restored earlier may have been held
+   * because one of this request's jobs was missing. If this request ends that hold, the list also reports that job's
+   * new state.
    *
    * @generated from field: repeated corvo.v1.UndeletedJob jobs = 2;
    */
   jobs: UndeletedJob[];
 
   /**
-   * The value of `known_index` for your next request. It is 0 if this request omitted `known_index`.
+   * The log position to send as `known_index` in your next request. If you omitted that field from this request, you
+   * get 0, which has the same effect as omitting it again.
    *
    * @generated from field: uint64 known_index = 3;
    */
@@ -270,7 +277,8 @@ export const UndeleteJobsResponseSchema: GenMessage<UndeleteJobsResponse> = /*@_
  */
 export const UndeleteService: GenService<{
   /**
-   * Returns which of a backup's jobs the server no longer has, along with the server's current and former cluster IDs.
+   * Checks which jobs from a backup are missing on the server. The response also has the server's current and former
+   * cluster IDs, which `corvo undelete` uses to verify that the backup belongs to this server.
    *
    * @generated from rpc corvo.v1.UndeleteService.FindMissingJobs
    */
@@ -280,8 +288,8 @@ export const UndeleteService: GenService<{
     output: typeof FindMissingJobsResponseSchema;
   },
   /**
-   * Adds copies of deleted jobs, and skips jobs that still exist. The request fails with `OVERLOADED` while the server
-   * is still removing the jobs of a cleared queue.
+   * Restores deleted jobs from their copies in a backup. Jobs that still exist are skipped. The request fails with
+   * `OVERLOADED` while the server is still removing the jobs of a cleared queue.
    *
    * @generated from rpc corvo.v1.UndeleteService.UndeleteJobs
    */

@@ -154,8 +154,9 @@ export const WebhookSchema: GenMessage<Webhook> = /*@__PURE__*/
  */
 export type ListWebhooksRequest = Message<"corvo.v1.ListWebhooksRequest"> & {
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -440,8 +441,9 @@ export type ListWebhookDeliveriesRequest = Message<"corvo.v1.ListWebhookDeliveri
   limit: number;
 
   /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned. The server
-   * waits up to 5 seconds to catch up, and then fails with `BEHIND`.
+   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
+   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
+   * with `BEHIND`.
    *
    * @generated from field: uint64 min_index = 191;
    */
@@ -491,7 +493,8 @@ export type WebhookDelivery = Message<"corvo.v1.WebhookDelivery"> & {
   jobId: string;
 
   /**
-   * The queue that the event is about, as it is named in the delivery.
+   * The queue that the event is about. As in the request that the webhook receives, the name has no prefix for the
+   * webhook's own namespace.
    *
    * @generated from field: string queue = 5;
    */
@@ -719,7 +722,8 @@ export const TestWebhookResponseSchema: GenMessage<TestWebhookResponse> = /*@__P
  */
 export type RevealCallbackSecretRequest = Message<"corvo.v1.RevealCallbackSecretRequest"> & {
   /**
-   * The secret to store if the namespace has none yet. The server sets this field and ignores any value that you send.
+   * Leave this field empty. The server replaces any value with a new secret, which becomes the callback secret if the
+   * namespace has none yet.
    *
    * @generated from field: string initial_secret = 1;
    */

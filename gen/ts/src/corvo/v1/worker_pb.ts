@@ -118,16 +118,16 @@ export const AgentStateSchema: GenMessage<AgentState> = /*@__PURE__*/
  */
 export type Chain = Message<"corvo.v1.Chain"> & {
   /**
-   * The steps of the chain, in order. The first step stands for the job that you enqueue with the chain. It must name
-   * that job's queue, and takes that job's payload and options.
+   * The steps of the chain, in order. The first step is the job that you are enqueuing, so give it the same queue as
+   * the enqueue request. It takes its payload and options from that request.
    *
    * @generated from field: repeated corvo.v1.ChainStep steps = 1;
    */
   steps: ChainStep[];
 
   /**
-   * A job to enqueue if a step moves to the `dead` state because it ran out of attempts, was rejected or expired. This
-   * job is enqueued at most once.
+   * A job to enqueue if the job of one of the `steps` becomes `dead`. That happens when a job runs out of attempts, is
+   * rejected, or expires. The `on_failure` job is enqueued at most once.
    *
    * @generated from field: corvo.v1.ChainStep on_failure = 2;
    */
@@ -142,8 +142,9 @@ export type Chain = Message<"corvo.v1.Chain"> & {
   onExit?: ChainStep | undefined;
 
   /**
-   * The server sets this field if the chain was sent as `chain_config`, in which case the job keeps its own `chain_id`
-   * and `chain_step`. Do not set it yourself.
+   * True if the enqueue request gave the chain as JSON in `chain_config` instead of in `chain`. Corvo then uses the
+   * request's `chain_id` and `chain_step` instead of ignoring them. The server sets this field, so do not set it
+   * yourself.
    *
    * @generated from field: bool raw = 10;
    */
@@ -173,8 +174,8 @@ export type ChainStep = Message<"corvo.v1.ChainStep"> & {
   /**
    * The payload of the step's job, as a JSON object. Corvo adds `previous_job_id` and `previous_result` to it, or
    * `failed_job_id`, `failed_step` and `error` for an `on_failure` job. Your own fields take precedence over the added
-   * fields. If the value is not an object, the job gets it in the field `payload`, and REST reports that in the header
-   * `Corvo-Warning`. The SDKs reject such a value.
+   * fields. Corvo wraps a value that is not an object, so that `5` becomes `{"payload": 5}`. The REST API warns about
+   * this wrapping in the `Corvo-Warning` header. The SDKs reject a value that is not an object.
    *
    * @generated from field: string payload_json = 2;
    */
@@ -431,8 +432,9 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   /**
    * A unique ID that makes the request safe to retry. If you send the same request with the same ID within an hour, you
    * get the original response and no second job is created. Reusing the ID for a different request fails with
-   * `REQUEST_ID_REUSED`. The server remembers the newest 1,000,000 IDs and 256 MiB of responses, or less when it is low
-   * on memory. The prefixes `corvo-sdk-` and `corvo-node-` are reserved.
+   * `REQUEST_ID_REUSED`. The server keeps at most 1,000,000 IDs and at most 256 MiB of responses, or less when it is
+   * low on memory. At either limit it forgets old IDs early, and a request with a forgotten ID is executed again. The
+   * prefixes `corvo-sdk-` and `corvo-node-` are reserved.
    *
    * @generated from field: string request_id = 110;
    */
@@ -471,24 +473,24 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   importedHold: string;
 
   /**
-   * Links an imported child job to its ancestors and their budgets. Only the server sets this field, and it rejects
-   * requests that contain it.
+   * Internal data from an export, which links an imported child job to its ancestors and their budgets. Only the server
+   * sets this field, and it rejects requests that contain it.
    *
    * @generated from field: bytes imported_lineage = 139;
    */
   importedLineage: Uint8Array;
 
   /**
-   * Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
-   * contain it.
+   * Internal data from an export, which contains an imported job's steps and unread signals. Only the server sets this
+   * field, and it rejects requests that contain it.
    *
    * @generated from field: bytes imported_workflow = 175;
    */
   importedWorkflow: Uint8Array;
 
   /**
-   * If the job is a batch's callback, that batch. Only the server sets this field, and it rejects requests that contain
-   * it.
+   * The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
+   * requests that contain it.
    *
    * @generated from field: corvo.v1.JobBatch callback_of = 176;
    */
@@ -604,7 +606,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   /**
    * Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
    * During that time, another request with the same key in the same namespace returns this job's ID, regardless of the
-   * request's other fields. If your API key is limited to certain queues, the key applies only within the job's queue.
+   * request's other fields. If your API key is limited to certain queues, the idempotency key applies only within the
+   * job's queue.
    *
    * @generated from field: string idempotency_key = 131;
    */
@@ -622,7 +625,7 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   callbackUrl: string;
 
   /**
-   * Records you as the job's creator. Pass the `caller_id` that `WhoAmI` returns. The server rejects any other value,
+   * Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,
    * so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
    *
    * @generated from field: string creator = 145;
@@ -641,7 +644,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   /**
    * Treats jobs in `depends_on` that do not exist as completed. Use this option if a dependency may already have been
    * deleted or removed by retention. A dependency that is deleted later, while this job is waiting, still blocks the
-   * job. The option has no effect for API keys that are limited to certain queues, which get `NOT_FOUND`.
+   * job. If your API key is limited to certain queues, this option has no effect, and a missing dependency fails with
+   * `NOT_FOUND`.
    *
    * @generated from field: bool ignore_missing_dependencies = 137;
    */
@@ -671,7 +675,7 @@ export const EnqueueRequestSchema: GenMessage<EnqueueRequest> = /*@__PURE__*/
   messageDesc(file_corvo_v1_worker, 5);
 
 /**
- * The outcome of a job that finished in another system.
+ * The outcome of a job that you enqueue as already finished, for example to migrate the history of another job queue.
  *
  * @generated from message corvo.v1.JobEnding
  */
@@ -726,8 +730,9 @@ export type EnqueueResponse = Message<"corvo.v1.EnqueueResponse"> & {
   jobId: string;
 
   /**
-   * What happened to the job: `pending` if it is ready to run, `scheduled` if it is delayed, `duplicate` if it already
-   * exists, `merged` if it was merged into the latest job of its sequence, or `ended` if the request set `ending`.
+   * What happened to the job: `pending` if it is ready to run, `scheduled` if it is delayed, or `duplicate` if it
+   * already exists. The status is `merged` if `flow.sequence` put the payload into an existing job instead of creating
+   * a job. It is `ended` if you used `ending` to store a job that has already finished.
    *
    * @generated from field: string status = 2;
    */
@@ -1266,23 +1271,24 @@ export type FetchResponse = Message<"corvo.v1.FetchResponse"> & {
   timeLimitMs: bigint;
 
   /**
-   * The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
-   * have, call `ListSteps` to get the changes.
+   * A marker that changes whenever the job's steps change, or empty if the job has no steps. If it differs from the
+   * last `cursor` that you got for this job, call `ListSteps` to get the changes.
    *
    * @generated from field: string steps_cursor = 140;
    */
   stepsCursor: string;
 
   /**
-   * How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
-   * is on its last attempt when `attempt` minus this value reaches `max_retries`.
+   * How many of the job's earlier attempts no longer count towards `max_retries`. The count of attempts restarts when a
+   * step finishes. The job is on its last attempt when `attempt` minus this value reaches `max_retries`.
    *
    * @generated from field: int32 attempts_before = 141;
    */
   attemptsBefore: number;
 
   /**
-   * The most recent `position` that was sent with one of the job's output chunks. It is set only if the job has steps.
+   * The `position` that a worker last sent to `AppendOutput` for this job. Use it to skip output that the handler has
+   * already written. It is set only if the job has steps.
    *
    * @generated from field: string output_position = 142;
    */
@@ -1371,9 +1377,9 @@ export type FetchBatchRequest = Message<"corvo.v1.FetchBatchRequest"> & {
 
   /**
    * How many of the requested jobs the worker can start immediately. The remaining jobs are prefetched and wait inside
-   * the worker. Corvo never prefetches a job that is on its last attempt, is suspected of crashing workers, or would
-   * have `start_now` set. If you send 0, the request does not wait for jobs. By default, Corvo assumes that the worker
-   * can start all requested jobs.
+   * the worker. Corvo never prefetches a job that is on its last attempt or is suspected of crashing workers. Nor does
+   * it prefetch a job that has limits, a group or a time limit, or whose queue has a rate limit. If you send 0, the
+   * request does not wait for jobs. By default, Corvo assumes that the worker can start all requested jobs.
    *
    * @generated from field: optional uint32 free_slots = 101;
    */
@@ -1536,23 +1542,24 @@ export type FetchBatchJob = Message<"corvo.v1.FetchBatchJob"> & {
   timeLimitMs: bigint;
 
   /**
-   * The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
-   * have, call `ListSteps` to get the changes.
+   * A marker that changes whenever the job's steps change, or empty if the job has no steps. If it differs from the
+   * last `cursor` that you got for this job, call `ListSteps` to get the changes.
    *
    * @generated from field: string steps_cursor = 140;
    */
   stepsCursor: string;
 
   /**
-   * How many of the job's attempts do not count towards `max_retries`, because a step has finished since then. The job
-   * is on its last attempt when `attempt` minus this value reaches `max_retries`.
+   * How many of the job's earlier attempts no longer count towards `max_retries`. The count of attempts restarts when a
+   * step finishes. The job is on its last attempt when `attempt` minus this value reaches `max_retries`.
    *
    * @generated from field: int32 attempts_before = 141;
    */
   attemptsBefore: number;
 
   /**
-   * The most recent `position` that was sent with one of the job's output chunks. It is set only if the job has steps.
+   * The `position` that a worker last sent to `AppendOutput` for this job. Use it to skip output that the handler has
+   * already written. It is set only if the job has steps.
    *
    * @generated from field: string output_position = 142;
    */
@@ -1716,10 +1723,10 @@ export type AckRequest = Message<"corvo.v1.AckRequest"> & {
   checkpointJson: string;
 
   /**
-   * What should happen next to the job. `done`, the default, completes the job. `continue` puts the job back in
-   * its queue for another iteration, unless one of its limits or an approval policy holds it. `hold` holds the job
-   * until a person approves it. The value is not case-sensitive, and any job accepts it. `continue` also removes the
-   * job's recorded steps, and keeps its unread signals.
+   * What should happen next to the job: `done`, `continue` or `hold`. `done`, the default, completes the job.
+   * `continue` puts the job back in its queue for another iteration, unless one of its limits or an approval policy
+   * holds it. `hold` holds the job until a person approves it. The value is not case-sensitive, and you can also set it
+   * for a job that is not an agent job. `continue` also removes the job's recorded steps, and keeps its unread signals.
    *
    * @generated from field: string agent_status = 5;
    */
@@ -1743,8 +1750,8 @@ export type AckRequest = Message<"corvo.v1.AckRequest"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-   * running it.
+   * `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+   * fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
    *
    * @generated from field: uint64 fence = 100;
    */
@@ -1811,7 +1818,9 @@ export type AckRequest = Message<"corvo.v1.AckRequest"> & {
   artifacts: JobArtifact[];
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+   * Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+   * It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+   * 429.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -1890,7 +1899,7 @@ export const AckResponseSchema: GenMessage<AckResponse> = /*@__PURE__*/
   messageDesc(file_corvo_v1_worker, 22);
 
 /**
- * The acknowledgement of one job in a batch or a frame.
+ * The acknowledgement of one job in an `AckBatch` request or a `StreamLifecycle` message.
  *
  * @generated from message corvo.v1.AckBatchItem
  */
@@ -1919,8 +1928,8 @@ export type AckBatchItem = Message<"corvo.v1.AckBatchItem"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-   * running it.
+   * `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+   * fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
    *
    * @generated from field: uint64 fence = 100;
    */
@@ -1948,10 +1957,10 @@ export type AckBatchItem = Message<"corvo.v1.AckBatchItem"> & {
   checkpointJson: string;
 
   /**
-   * What should happen next to the job. `done`, the default, completes the job. `continue` puts the job back in
-   * its queue for another iteration, unless one of its limits or an approval policy holds it. `hold` holds the job
-   * until a person approves it. The value is not case-sensitive, and any job accepts it. `continue` also removes the
-   * job's recorded steps, and keeps its unread signals.
+   * What should happen next to the job: `done`, `continue` or `hold`. `done`, the default, completes the job.
+   * `continue` puts the job back in its queue for another iteration, unless one of its limits or an approval policy
+   * holds it. `hold` holds the job until a person approves it. The value is not case-sensitive, and you can also set it
+   * for a job that is not an agent job. `continue` also removes the job's recorded steps, and keeps its unread signals.
    *
    * @generated from field: string agent_status = 121;
    */
@@ -1982,7 +1991,9 @@ export type AckBatchItem = Message<"corvo.v1.AckBatchItem"> & {
   artifacts: JobArtifact[];
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+   * Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+   * It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+   * 429.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -2075,8 +2086,8 @@ export type LifecycleStreamRequest = Message<"corvo.v1.LifecycleStreamRequest"> 
   requestId: bigint;
 
   /**
-   * Up to 100 queues to fetch from, in order of preference. A frame that fetches needs exactly one of `queues`,
-   * `queue_set` and `queue_set_id`.
+   * Up to 100 queues to fetch from, in order of preference. To fetch jobs, set exactly one of `queues`, `queue_set` and
+   * `queue_set_id`.
    *
    * @generated from field: repeated string queues = 2;
    */
@@ -2142,9 +2153,9 @@ export type LifecycleStreamRequest = Message<"corvo.v1.LifecycleStreamRequest"> 
   freeSlots?: number | undefined;
 
   /**
-   * A unique ID that makes the frame safe to resend within an hour, even on another stream. The frame takes effect only
-   * once, and you get the original response, except for jobs whose leases have been lost. Resend the frame unchanged,
-   * including its `request_id`.
+   * A unique ID that makes the frame safe to resend within an hour, even on another stream. If you resend the frame, it
+   * is not executed again, and you get the original response. That response leaves out any fetched jobs whose leases
+   * have since been lost. Resend the frame unchanged, including its `request_id`.
    *
    * @generated from field: string retry_id = 110;
    */
@@ -2152,31 +2163,33 @@ export type LifecycleStreamRequest = Message<"corvo.v1.LifecycleStreamRequest"> 
 
   /**
    * Cancels the fetch of an earlier frame, identified by its `retry_id`. Send this when a worker shuts down without
-   * reading that frame's response. Any jobs that the fetch has leased go back to their queues without using up an
-   * attempt, and the fetch leases no further jobs.
+   * reading that frame's response. Any jobs that the cancelled fetch has leased go back to their queues without using
+   * up an attempt. If that fetch is still waiting, it gets no jobs.
    *
    * @generated from field: string cancel_fetch = 111;
    */
   cancelFetch: string;
 
   /**
-   * Waits until the server takes a job away from the worker `worker_id`, for example because the job was cancelled.
-   * Send 0 at first, and then the `lease_revision` of the previous response. The frame must not acknowledge, fetch or
-   * enqueue jobs. It waits for up to `wait_ms`.
+   * The last `lease_revision` that the server sent you, or 0 the first time. If you set this field, the server delays
+   * its response until it takes a job away from the worker `worker_id`, for example because the job was cancelled. If
+   * that does not happen within `wait_ms`, the server responds anyway. The frame must not acknowledge, fetch or enqueue
+   * jobs.
    *
    * @generated from field: optional uint64 watch_leases = 112;
    */
   watchLeases?: bigint | undefined;
 
   /**
-   * The queues and patterns to fetch from, in up to 1 MiB. The response has a `queue_set_id` for later frames.
+   * The queues and patterns to fetch from. This field can be up to 1 MiB in size. The response has a `queue_set_id` for
+   * later frames.
    *
    * @generated from field: corvo.v1.QueueSet queue_set = 113;
    */
   queueSet?: QueueSet | undefined;
 
   /**
-   * Fetches from the queue set of an earlier frame.
+   * The `queue_set_id` from an earlier response. Send it to fetch from the same queues without repeating `queue_set`.
    *
    * @generated from field: string queue_set_id = 114;
    */
@@ -2191,7 +2204,8 @@ export const LifecycleStreamRequestSchema: GenMessage<LifecycleStreamRequest> = 
   messageDesc(file_corvo_v1_worker, 26);
 
 /**
- * The queues of a worker that has many queues or uses patterns. The server decides which of them to fetch from.
+ * A list of queue names and patterns to fetch jobs from. Use it if a worker has many queues or needs patterns. The
+ * server decides which of the queues each job comes from.
  *
  * @generated from message corvo.v1.QueueSet
  */
@@ -2205,8 +2219,8 @@ export type QueueSet = Message<"corvo.v1.QueueSet"> & {
   selectors: QueueSelector[];
 
   /**
-   * Fetches from a queue only when the queues of all earlier selectors are empty. By default, queues share the worker
-   * by weight.
+   * Treats `selectors` as an order of preference. Corvo then fetches from a queue only when all queues that earlier
+   * entries select are empty. By default, queues share the worker by weight.
    *
    * @generated from field: bool strict = 2;
    */
@@ -2241,7 +2255,8 @@ export type QueueSelector = Message<"corvo.v1.QueueSelector"> & {
   pattern: string;
 
   /**
-   * Each selected queue's share of the jobs, up to 1,000. The default is 1.
+   * The relative weight of each selected queue, from 1 to 1,000. The default is 1. A queue with weight 2 gets twice the
+   * share of a queue with weight 1.
    *
    * @generated from field: uint32 weight = 3;
    */
@@ -2263,7 +2278,7 @@ export const QueueSelectorSchema: GenMessage<QueueSelector> = /*@__PURE__*/
   messageDesc(file_corvo_v1_worker, 28);
 
 /**
- * A job to enqueue in a frame. It has the same fields as `EnqueueRequest`.
+ * A job to enqueue through `StreamLifecycle`. It has the same fields as `EnqueueRequest`.
  *
  * @generated from message corvo.v1.LifecycleEnqueueItem
  */
@@ -2374,8 +2389,9 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   /**
    * A unique ID that makes the request safe to retry. If you send the same request with the same ID within an hour, you
    * get the original response and no second job is created. Reusing the ID for a different request fails with
-   * `REQUEST_ID_REUSED`. The server remembers the newest 1,000,000 IDs and 256 MiB of responses, or less when it is low
-   * on memory. The prefixes `corvo-sdk-` and `corvo-node-` are reserved.
+   * `REQUEST_ID_REUSED`. The server keeps at most 1,000,000 IDs and at most 256 MiB of responses, or less when it is
+   * low on memory. At either limit it forgets old IDs early, and a request with a forgotten ID is executed again. The
+   * prefixes `corvo-sdk-` and `corvo-node-` are reserved.
    *
    * @generated from field: string request_id = 110;
    */
@@ -2450,24 +2466,24 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   importedHold: string;
 
   /**
-   * Links an imported child job to its ancestors and their budgets. Only the server sets this field, and it rejects
-   * requests that contain it.
+   * Internal data from an export, which links an imported child job to its ancestors and their budgets. Only the server
+   * sets this field, and it rejects requests that contain it.
    *
    * @generated from field: bytes imported_lineage = 139;
    */
   importedLineage: Uint8Array;
 
   /**
-   * Gives an imported job its steps and unread signals. Only the server sets this field, and it rejects requests that
-   * contain it.
+   * Internal data from an export, which contains an imported job's steps and unread signals. Only the server sets this
+   * field, and it rejects requests that contain it.
    *
    * @generated from field: bytes imported_workflow = 175;
    */
   importedWorkflow: Uint8Array;
 
   /**
-   * If the job is a batch's callback, that batch. Only the server sets this field, and it rejects requests that contain
-   * it.
+   * The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
+   * requests that contain it.
    *
    * @generated from field: corvo.v1.JobBatch callback_of = 176;
    */
@@ -2482,7 +2498,8 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   idempotencyFixed: boolean;
 
   /**
-   * Dry runs are not supported in a frame. The server rejects a job that sets this field.
+   * Do not set this field, because `StreamLifecycle` does not support dry runs. The server rejects a job that sets this
+   * field.
    *
    * @generated from field: bool validate_only = 190;
    */
@@ -2546,7 +2563,8 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   /**
    * Ensures that the job is enqueued only once. The key lasts while the job is unfinished, and for at least 24 hours.
    * During that time, another request with the same key in the same namespace returns this job's ID, regardless of the
-   * request's other fields. If your API key is limited to certain queues, the key applies only within the job's queue.
+   * request's other fields. If your API key is limited to certain queues, the idempotency key applies only within the
+   * job's queue.
    *
    * @generated from field: string idempotency_key = 131;
    */
@@ -2564,7 +2582,7 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   callbackUrl: string;
 
   /**
-   * Records you as the job's creator. Pass the `caller_id` that `WhoAmI` returns. The server rejects any other value,
+   * Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,
    * so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
    *
    * @generated from field: string creator = 145;
@@ -2583,7 +2601,8 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   /**
    * Treats jobs in `depends_on` that do not exist as completed. Use this option if a dependency may already have been
    * deleted or removed by retention. A dependency that is deleted later, while this job is waiting, still blocks the
-   * job. The option has no effect for API keys that are limited to certain queues, which get `NOT_FOUND`.
+   * job. If your API key is limited to certain queues, this option has no effect, and a missing dependency fails with
+   * `NOT_FOUND`.
    *
    * @generated from field: bool ignore_missing_dependencies = 137;
    */
@@ -2676,8 +2695,8 @@ export type LifecycleStreamResponse = Message<"corvo.v1.LifecycleStreamResponse"
   enqueueOutcomes: EnqueueOutcome[];
 
   /**
-   * The reason for each enqueued job whose outcome is `REFUSED`, in the order of the request. Each entry is the error
-   * that `Enqueue` would have returned for that job.
+   * Why jobs in `enqueues` were rejected, with one entry for each `REFUSED` outcome, in the order of the request. Each
+   * entry is the error that `Enqueue` would have returned for that job.
    *
    * @generated from field: repeated corvo.v1.FrameError enqueue_errors = 103;
    */
@@ -2721,8 +2740,9 @@ export type LifecycleStreamResponse = Message<"corvo.v1.LifecycleStreamResponse"
   leaseRevision?: bigint | undefined;
 
   /**
-   * The ID of the frame's queue set. It is empty if the server does not know the ID that you sent, for example after a
-   * restart. In that case the rest of the frame was still executed, and your next fetch must contain `queue_set` again.
+   * An ID for the queues that you sent in `queue_set`, which later frames can send instead. If you sent an ID and this
+   * field is empty, the server no longer knows that ID, for example after a restart, and has fetched no jobs. It has
+   * still executed your acknowledgements and enqueues. Send `queue_set` again with your next fetch.
    *
    * @generated from field: string queue_set_id = 113;
    */
@@ -2817,8 +2837,8 @@ export type FailRequest = Message<"corvo.v1.FailRequest"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-   * running it.
+   * `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+   * fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
    *
    * @generated from field: uint64 fence = 100;
    */
@@ -2870,7 +2890,9 @@ export type FailRequest = Message<"corvo.v1.FailRequest"> & {
   final: boolean;
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+   * Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+   * It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+   * 429.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -2892,8 +2914,9 @@ export const FailRequestSchema: GenMessage<FailRequest> = /*@__PURE__*/
 export type FailResponse = Message<"corvo.v1.FailResponse"> & {
   /**
    * The job's new state: `retrying` if it will run again, `dead` if it will not, or `held` if its sequence has the
-   * option `hold_on_failure`. It is `cancelled` if the handler of a job with steps has let its cancellation propagate,
-   * or `scheduled` if that job first has to wait for children that are undoing their steps.
+   * option `hold_on_failure`. A job with steps that was asked to cancel can have two more results if you set `final`.
+   * The status is `cancelled` if the handler ended with the cancellation error. It is `scheduled` if the job or its
+   * children first have to undo their steps.
    *
    * @generated from field: string status = 1;
    */
@@ -2935,8 +2958,9 @@ export type CommitRequest = Message<"corvo.v1.CommitRequest"> & {
   jobId: string;
 
   /**
-   * What should happen next to the job. `done`, the default, completes the job, `continue` queues another
-   * iteration, and `hold` holds the job until a person approves it. You cannot combine this field with `keep`.
+   * What should happen next to the job: `done`, `continue` or `hold`. `done`, the default, completes the job,
+   * `continue` queues another iteration, and `hold` holds the job until a person approves it. You cannot combine this
+   * field with `keep`.
    *
    * @generated from field: string agent_status = 2;
    */
@@ -2999,8 +3023,8 @@ export type CommitRequest = Message<"corvo.v1.CommitRequest"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-   * running it.
+   * `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+   * fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
    *
    * @generated from field: uint64 fence = 100;
    */
@@ -3037,7 +3061,9 @@ export type CommitRequest = Message<"corvo.v1.CommitRequest"> & {
   validateOnly: boolean;
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+   * Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+   * It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+   * 429.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -3059,7 +3085,7 @@ export const CommitRequestSchema: GenMessage<CommitRequest> = /*@__PURE__*/
 export type CommitResponse = Message<"corvo.v1.CommitResponse"> & {
   /**
    * The job's new state. It is `completed` by default, `pending` if an agent job continues, or `held` if the job needs
-   * approval. With `keep`, it is `active`, or `cancelled` if the job exceeded its budget.
+   * approval. If the request set `keep`, the state is `active`, or `cancelled` if the job exceeded its budget.
    *
    * @generated from field: string state = 1;
    */
@@ -3133,8 +3159,8 @@ export type ReleaseRequest = Message<"corvo.v1.ReleaseRequest"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-   * running it.
+   * `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+   * fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
    *
    * @generated from field: uint64 fence = 100;
    */
@@ -3210,17 +3236,19 @@ export type ReleaseRequest = Message<"corvo.v1.ReleaseRequest"> & {
   unstarted: boolean;
 
   /**
-   * Set this if every step function that started under this lease has a recorded outcome, or requested the release
-   * itself. Otherwise Corvo assumes that the release interrupted a function. If that function is limited to one
-   * attempt, its step fails with `INTERRUPTED`. A function that allows more attempts runs again, even if the job is
-   * then cancelled.
+   * Set this if the release interrupts none of the job's steps. That is true if each step function that started under
+   * this lease either has a recorded outcome or asked for the release. Without this field, Corvo treats the steps that
+   * were running as interrupted. An interrupted step that allows only one attempt fails with `INTERRUPTED`. An
+   * interrupted step that allows more attempts runs again, even if someone cancels the job in the meantime.
    *
    * @generated from field: bool between_steps = 127;
    */
   betweenSteps: boolean;
 
   /**
-   * Reports the attempt's real cost to the job's limits, or pauses the keys that the job uses.
+   * Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
+   * It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
+   * 429.
    *
    * @generated from field: repeated corvo.v1.LimitReport limits = 140;
    */
@@ -3295,8 +3323,8 @@ export type HeartbeatJobUpdate = Message<"corvo.v1.HeartbeatJobUpdate"> & {
   /**
    * The fencing token that you received with the job. Always send it, so that Corvo can reject the request with
    * `STALE_FENCE` if the worker has lost its lease. Without a token, Corvo identifies the lease by `worker_id` and
-   * `attempt`. If you omit all three, the request fails once Corvo has taken the job from a worker that may still be
-   * running it.
+   * `attempt`. If you omit `fence`, `worker_id` and `attempt`, the request applies to the current lease. Such a request
+   * fails if Corvo has taken the job away from an earlier worker, because that worker may still be running it.
    *
    * @generated from field: uint64 fence = 100;
    */
@@ -3348,7 +3376,7 @@ export type WorkerFacts = Message<"corvo.v1.WorkerFacts"> & {
   workerId: string;
 
   /**
-   * The host name that the worker uses to fetch jobs.
+   * The name of the worker's machine, as sent in `hostname` when the worker fetches jobs.
    *
    * @generated from field: string hostname = 2;
    */
@@ -3393,8 +3421,9 @@ export type WorkerFacts = Message<"corvo.v1.WorkerFacts"> & {
 
   /**
    * Set this when the worker is about to exit. Corvo removes the worker from the list and clears any `quiet` or `stop`
-   * command for it. An API key that is limited to certain queues cannot clear a command. In that case the worker stays
-   * listed, and the command also applies to the next worker with the same ID.
+   * command for it. An API key that is limited to certain queues cannot clear a command. With such a key, a worker that
+   * has a `quiet` or `stop` command stays in `ListWorkers`. The command then also applies to the next worker with the
+   * same ID.
    *
    * @generated from field: bool leaving = 8;
    */
@@ -3491,8 +3520,8 @@ export type HeartbeatJobResponse = Message<"corvo.v1.HeartbeatJobResponse"> & {
   leaseExpiresAt?: Timestamp | undefined;
 
   /**
-   * The current cursor of the job's steps, or empty if the job has no steps. If it differs from the cursor that you
-   * have, call `ListSteps` to get the changes.
+   * A marker that changes whenever the job's steps change, or empty if the job has no steps. If it differs from the
+   * last `cursor` that you got for this job, call `ListSteps` to get the changes.
    *
    * @generated from field: string steps_cursor = 140;
    */
@@ -3527,9 +3556,9 @@ export type HeartbeatResponse = Message<"corvo.v1.HeartbeatResponse"> & {
   leaseExpiresAt?: Timestamp | undefined;
 
   /**
-   * An operator's command for this worker, if there is one. `quiet` tells the worker to finish its running jobs and
-   * fetch no more. `stop` tells it to finish its running jobs and then exit. While a command is in effect, Corvo gives
-   * the worker no new jobs, even if the worker ignores the command.
+   * An operator's command for this worker, if there is one: `quiet` or `stop`. `quiet` tells the worker to finish its
+   * running jobs and fetch no more. `stop` tells it to finish its running jobs and then exit. While a command is in
+   * effect, Corvo gives the worker no new jobs, even if the worker ignores the command.
    *
    * @generated from field: string order = 101;
    */
@@ -3609,9 +3638,9 @@ export type SubscribeEvent = Message<"corvo.v1.SubscribeEvent"> & {
   seq: bigint;
 
   /**
-   * What happened, for example `enqueued`, `completed` or `queue_paused`. The `EventType` enum describes all types,
-   * which appear here in lower case and without the `EVENT_TYPE_` prefix. The special type `gap` means that you missed
-   * some events.
+   * What happened, for example `enqueued`, `completed` or `queue_paused`. The `EventType` enum describes all types.
+   * This field has their names in lower case and without the `EVENT_TYPE_` prefix. The special type `gap` means that
+   * you missed some events.
    *
    * @generated from field: string type = 2;
    */
@@ -3823,7 +3852,7 @@ export const JobBatchSchema: GenMessage<JobBatch> = /*@__PURE__*/
   messageDesc(file_corvo_v1_worker, 48);
 
 /**
- * How the jobs of a batch had ended when the batch completed.
+ * The number of a batch's jobs with each outcome, counted when the batch completed.
  *
  * @generated from message corvo.v1.BatchCounts
  */
@@ -3934,7 +3963,7 @@ export const EnqueueOutcomeSchema: GenEnum<EnqueueOutcome> = /*@__PURE__*/
   enumDesc(file_corvo_v1_worker, 0);
 
 /**
- * What happened to one acknowledgement in a batch or a frame.
+ * What happened to one acknowledgement in an `AckBatch` request or a `StreamLifecycle` message.
  *
  * @generated from enum corvo.v1.AckOutcome
  */
@@ -3961,7 +3990,8 @@ export enum AckOutcome {
   NOT_FOUND = 2,
 
   /**
-   * The job is no longer active. It was already completed or cancelled, or its lease expired.
+   * The acknowledgement had no effect, because the job is no longer running. The job was already completed or
+   * cancelled, or its lease expired.
    *
    * @generated from enum value: ACK_OUTCOME_NOT_ACTIVE = 3;
    */
@@ -3975,7 +4005,7 @@ export enum AckOutcome {
   STALE_FENCE = 4,
 
   /**
-   * The acknowledgement was invalid. In a frame, the response's `ack_errors` field gives the reason.
+   * The acknowledgement was invalid. With `StreamLifecycle`, the response's `ack_errors` field gives the reason.
    *
    * @generated from enum value: ACK_OUTCOME_REFUSED = 5;
    */
@@ -3996,7 +4026,8 @@ export enum AckOutcome {
   HELD = 7,
 
   /**
-   * The reported usage would exceed a budget that is set to `reject`. The job is still active.
+   * The reported usage would exceed a budget that is set to `reject`. The acknowledgement was rejected, and the worker
+   * still has the job's lease.
    *
    * @generated from enum value: ACK_OUTCOME_BUDGET_EXCEEDED = 8;
    */
