@@ -79,7 +79,7 @@ export const serverFlags: readonly ServerFlag[] = [
     min: 1,
     max: 1_000_000_000,
     description:
-      "Number of log entries after which Corvo writes a snapshot. Snapshots keep restarts fast and let Corvo delete old log files. If you leave this flag unset, Corvo also considers the size of the entries, so that it does not write large snapshots too often. Entries that total 64MiB can cause an earlier snapshot.",
+      "Number of log entries after which Corvo writes a snapshot. Snapshots keep restarts fast and let Corvo delete old log files. If you leave this flag unset, Corvo also considers the size of the entries, so that it does not write large snapshots too often. With the flag unset, Corvo can also write a snapshot after fewer than 4096 entries if they total 64MiB.",
   },
   {
     name: "snapshot-log-min",
@@ -161,7 +161,7 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "168h",
     min: 1000,
     description:
-      "How long finished jobs, batches and chains are kept before they are deleted, such as 24h. The next three flags and a queue's own retention override it for jobs. Removing this flag never shortens the period.",
+      "How long finished jobs, batches and chains are kept before they are deleted, such as 24h. The next three flags and a queue's own retention override it for jobs. If you remove this flag, Corvo uses the flag's last value or the default, whichever is longer.",
   },
   ...["completed", "dead", "cancelled"].map(
     (state): ServerFlag => ({
@@ -169,7 +169,7 @@ export const serverFlags: readonly ServerFlag[] = [
       kind: "duration",
       default: "",
       min: 0,
-      description: `How long ${state} jobs are kept, unless their queue has its own setting. If this is not set, --retention applies. If you remove this flag, its last value still applies if it was longer than --retention.`,
+      description: `How long ${state} jobs are kept, unless their queue has its own setting. If this is not set, --retention applies. If you set this flag to a longer period than --retention and later remove the flag, ${state} jobs are still kept for that longer period.`,
     }),
   ),
   {
@@ -186,7 +186,7 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "1h",
     min: 1000,
     description:
-      "How often Corvo deletes batches and chains that are older than --retention. If a tenth of --retention is shorter than this, Corvo uses that interval instead. Expired jobs are deleted every second.",
+      "How often Corvo deletes batches and chains that are older than --retention. The interval is never longer than a tenth of --retention, even if you set a higher value. This flag does not affect finished jobs, whose retention Corvo checks every second.",
   },
   {
     name: "erase-within",
@@ -194,7 +194,7 @@ export const serverFlags: readonly ServerFlag[] = [
     default: "1h",
     min: 1000,
     description:
-      "Time within which a deleted or expired job is erased from all files of every running node. Corvo starts after half of this time, and then writes two snapshots and rewrites the affected files, so a short time costs disk writes.",
+      "Time within which a deleted or expired job is erased from all files of every running node. Erasing begins when half of this time has passed since a deletion. Each erasure writes two snapshots and rewrites the affected files, so a shorter time causes more disk writes.",
   },
   {
     name: "stream-max-open",

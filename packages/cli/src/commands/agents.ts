@@ -68,7 +68,7 @@ export const held: CommandSpec = {
   list: true,
   examples: ["corvo job held", "corvo job held -o wide", "corvo job held -o name | corvo explain -"],
   notes: [
-    "Use -o wide to see each job's first hold, and pass its ID to corvo approve or corvo reject as --hold-id. corvo explain shows all of a job's holds, each with a command that you can copy.",
+    "With -o wide, the HOLD column shows the ID of each job's first hold. Pass that ID as --hold-id when you approve or reject the job. To see all of a job's holds, each with a command that you can copy, run corvo explain.",
   ],
   flags: [limitFlag(100)],
   run: (session, _args, flags) =>

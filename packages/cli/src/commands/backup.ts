@@ -43,7 +43,7 @@ export const backup: CommandSpec = {
   notes: [
     "A full backup contains job payloads and API key hashes, so keep it as secure as the server. The file is created with permissions that let only your user read it. To write to standard output, use - as the file name.",
     "A full backup always contains all namespaces. The command therefore fails if --namespace, CORVO_NAMESPACE or your context selects a namespace other than default. To export one namespace's jobs, use --format json.",
-    "The exit code is 7 if the file was written, but may lack damaged records that the server can still repair. Keep that file, and your earlier backups too.",
+    "Exit code 7 means that the backup was written but may be incomplete, because the server has damaged records that it has not repaired yet. Keep that backup, and your earlier backups too.",
   ],
   async run(session, [path], flags) {
     const format = flagValue(flags, "format") ?? "archive";

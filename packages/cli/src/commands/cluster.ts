@@ -221,7 +221,7 @@ const recover: CommandSpec = {
   ],
   notes: [
     "Use this only as a last resort. If you can still start more than half of the voting nodes, do that instead, and you will lose no data.",
-    "Otherwise, stop the surviving nodes and run this command with --examine on each. Recover the node with the highest term. If several have that term, choose the one with the highest index. Changes that were stored only on the lost nodes cannot be recovered.",
+    "Otherwise, stop the surviving nodes and run this command with --examine on each. The output shows each node's term, a number that rises with every leader election. Recover the node with the highest term. If several have that term, choose the one with the highest index. Changes that were stored only on the lost nodes cannot be recovered.",
     "Then start the recovered node with its usual flags. Start the other nodes with --join and empty data directories. The previous data is kept in the before-restore subdirectory.",
   ],
   async run(session, _, flags) {

@@ -38,7 +38,7 @@ export const backups: CommandSpec = {
   flags: [endpointFlag],
   notes: [
     continuousBackupNote,
-    "Every restored server starts a new timeline. END is gap if the time after a period cannot be restored, stopped if a single server has shut down cleanly, and otherwise open. To check the objects themselves, run corvo verify.",
+    "Each row is a period of time that you can restore. Every restored server starts a separate backup history, and the TIMELINE column shows the number of that history. The END column shows 'gap' if the time after the row's period cannot be restored. It shows 'stopped' if a single server has shut down cleanly, and 'open' otherwise. To check the backup's data itself, run corvo verify.",
   ],
   async run(session, [url], flags) {
     const { listBackupPeriods } = await session.io.load.backups();

@@ -58,7 +58,7 @@ export const enqueue: CommandSpec = {
   notes: [
     "The payload is JSON, and Corvo stores it exactly as you typed it. Use @file to read it from a file, or - to read it from standard input. The default payload is {}.",
     "If the unique key is already in use, no job is added. You get the existing job's ID with the status duplicate.",
-    "The sequence modes replace and collect can merge the request into an existing job. You then get that job's ID with the status merged. For collect, the payload must be a JSON array.",
+    "If --sequence-mode is replace or collect, Corvo can merge your payload into an existing job instead of adding a job. You then get that job's ID with the status merged. For collect, the payload must be a JSON array.",
     "With --wait, the exit code is 0 if the job completes, 9 if it ends up dead, cancelled or deleted, and 6 on timeout.",
   ],
   async run(session, [queue, payload], flags) {

@@ -21,9 +21,9 @@ export const retry = rpcCommand("retryJob", {
   examples: [`corvo retry ${exampleId}`, `corvo retry ${exampleId} --from-start --dry-run`, "corvo retry - < ids.txt"],
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result, errors and checkpoint. A scheduled or retrying job becomes pending immediately. A running job loses its lease and returns to the queue, so it can run twice at the same time. In scripts, use --if-state to retry only jobs in the states that you expect.",
-    "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, rolled back, or compensated for a failure or cancellation needs --from-step or --from-start. Steps that have completed or may have been undone then get new idempotency keys, so the command lists them and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
+    "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, rolled back, or compensated for a failure or cancellation needs --from-step or --from-start. With either flag, a step that runs again gets a new idempotency key if it has completed or may have been undone. The new key lets the step's side effects happen again, so the command lists such steps and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
     "A retried parent continues its child jobs, so retry the parent and not the child.",
-    "A job that was rejected, or that finished while it was waiting for a decision, is held again until someone approves it.",
+    "If you retry a rejected job, it is held again until someone approves it. The same applies to a job that finished while it was waiting for a decision, for example because it was cancelled.",
   ],
   prepare({ request }) {
     // Runbooks use this command to free a stuck active job, which the server does only if it is asked to.
@@ -98,7 +98,7 @@ export const explain = rpcCommand("explainJob", {
   summary: "explain why a job is not running, and when it is likely to start",
   examples: [`corvo explain ${exampleId}`],
   notes: [
-    "The reasons and the position in the queue are exact. The start time is an estimate based on the queue's throughput over the last minute.",
+    "The command shows the exact reasons why the job is waiting, and its exact position in the queue. The start time is only an estimate, based on the queue's throughput over the last minute.",
     "If the job waits for a child, a dependency or an earlier job of its sequence, the command follows those waits to their root cause.",
   ],
   print(response, session) {

@@ -84,18 +84,22 @@ const set: CommandSpec = {
     {
       flags: "--pattern <patterns>",
       description:
-        "patterns of the queues in which every job uses the limit, separated by commas, or none to remove them",
+        "apply the limit to every job in the queues that match these comma-separated patterns, such as 'thumbnails.*'. Pass 'none' to remove the limit's patterns",
     },
     {
       flags: "--concurrency <n>",
-      description: "most units that the running jobs of one key can use at once, or none for no concurrency limit",
+      description:
+        "maximum number of units that running jobs with the same key, such as a customer's ID, can use at once. A job uses one unit unless it sets a cost. Pass 'none' for no concurrency limit",
     },
-    { flags: "--rate <n>", description: "units that one key can use per period, or none for no rate limit" },
+    {
+      flags: "--rate <n>",
+      description: "number of units that jobs with the same key can use per --period. Pass 'none' for no rate limit",
+    },
     { flags: "--period <duration>", description: "period of --rate, up to 24h (default: 1s)" },
     {
       flags: "--burst <n>",
       description:
-        "most units that an idle key can save up and use at once, or 0 for the default, which is what --rate allows in 100ms",
+        "maximum number of units of --rate that a key can save up while no jobs use it, and then use at once. Pass 0 for the default, which is what --rate allows in 100ms",
     },
     {
       flags: "--key <key>",
@@ -109,8 +113,8 @@ const set: CommandSpec = {
     requestIdFlag,
   ],
   notes: [
-    "Each key of a limit, such as a customer's ID, has the whole capacity. A job names its limit and key with corvo enqueue --use tenant:acme, and uses one unit unless it sets a cost. In queues that match --pattern, all other jobs share the empty key.",
-    "Values that you do not pass stay as they are. A lower capacity applies from the next start, and does not stop running jobs.",
+    "A limit applies separately to each key, such as a customer's ID. With --concurrency 5, every customer can therefore use 5 units at once. A job names its limit and key with corvo enqueue --use tenant:acme, and uses one unit unless it sets a cost. In queues that match --pattern, jobs that do not name the limit use it too. They all share the empty key, so they are counted together.",
+    "When you change a limit, the settings that you omit stay as they are. Lowering a limit affects only jobs that start afterwards, and does not stop running jobs.",
   ],
   async run(session, [name], flags) {
     rejectTogether(flags, "key", "queues");
@@ -220,10 +224,10 @@ const holdersText = ({ holders = [] }: LimitKey): string | undefined =>
 
 const keys = rpcCommand("listLimitKeys", {
   command: "keys <name>",
-  summary: "list the keys of a limit that have the most pending jobs, and the jobs that hold them",
+  summary: "list a limit's keys that have the most pending jobs, and each key's running jobs",
   examples: ["corvo limit keys tenant", "corvo limit keys tenant --key acme"],
   notes: [
-    "A key is open if its jobs can start. Otherwise it is full, rate_limited or paused, and OPENS says when that changes, if the time is known. HOLDERS lists up to 10 running jobs with their workers.",
+    "The STATE column shows 'open' if a key's jobs can start. Otherwise it shows 'full', 'rate_limited' or 'paused', and OPENS says when that changes, if the time is known. HOLDERS lists up to 10 running jobs with their workers.",
     "A key is listed only while it has unfinished jobs, its own capacity, a pause, or a rate limit that has not recovered yet.",
   ],
   table: (session) => ({
@@ -285,7 +289,7 @@ const pause = rpcCommand("pauseLimitKey", {
 
 const resume = rpcCommand("resumeLimitKey", {
   command: "resume <name>",
-  summary: "resume a key that is paused, or that a high cost has blocked",
+  summary: "resume a key that is paused or has used more than its rate limit allows",
   examples: ["corvo limit resume tenant --key acme", "corvo limit resume tokens"],
   overrides: { key: keyFlag("resume") },
   success: (_, { request: { name, key } }) => `${keyText(name, key)}: resumed`,

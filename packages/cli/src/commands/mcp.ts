@@ -24,7 +24,7 @@ export const mcp: CommandSpec = {
   ],
   notes: [
     "By default, the agent can only read. No built-in tool approves or deletes anything.",
-    "Over standard input and output, the agent acts with your credentials. With --http, each caller sends its own generated API key as a bearer token, and your credentials are never used.",
+    "Without --http, the agent connects through standard input and output, and acts with your credentials. With --http, each caller sends its own generated API key as a bearer token, and your credentials are never used.",
   ],
   async run(session, _args, flags) {
     const options = {

@@ -9,8 +9,8 @@ export const purge = rpcCommand("purgeJobs", {
   examples: ["corvo job purge", "corvo job purge --older-than 24h --yes", "corvo job purge --older-than 0s --yes"],
   notes: [
     "This deletes completed, dead and cancelled jobs in all namespaces. It requires the admin role, and it works even when the disk is full.",
-    "The jobs disappear at once, and their disk space is freed in the background. Files that hold only deleted jobs go first. Files that also hold other jobs can take as long as the server's --erase-within, which is one hour by default.",
-    "Without --older-than, only jobs whose retention has expired are deleted. With it, the age applies whatever a queue's own retention is. You are then asked to confirm, and scripts must pass --yes.",
+    "The jobs disappear at once, and their disk space is freed in the background. Corvo stores many jobs in each file, and first frees the files that contain only deleted jobs. Freeing the remaining space can take up to an hour, or up to the time that you set with the server's --erase-within flag.",
+    "Without --older-than, only jobs whose retention has expired are deleted. With --older-than, jobs that finished longer ago than that are deleted even if their queue's retention is longer. You are then asked to confirm, and scripts must pass --yes.",
   ],
   overrides: { older_than: { kind: "duration" } },
   confirm({ session, flags }) {

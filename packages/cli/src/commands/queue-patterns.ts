@@ -51,14 +51,18 @@ export const pausingPatterns = byPattern(
   },
 );
 
-export const resumingPatterns = byPattern("end the pause of this pattern", "", async (session, pattern, flags) => {
-  const response = await session.client.call("resumeQueues", { pattern, request_id: flags.requestId });
-  const { matched = 0, still_paused = 0 } = response.body;
-  const rest = still_paused
-    ? `. ${plural(still_paused, "queue stays", "queues stay")} paused by name or by another pattern.`
-    : "";
-  session.printChange(response, pattern, `Resumed ${matching(pattern, matched - still_paused)}${rest}`);
-});
+export const resumingPatterns = byPattern(
+  "undo an earlier corvo queue pause that used this pattern",
+  "",
+  async (session, pattern, flags) => {
+    const response = await session.client.call("resumeQueues", { pattern, request_id: flags.requestId });
+    const { matched = 0, still_paused = 0 } = response.body;
+    const rest = still_paused
+      ? `. ${plural(still_paused, "queue stays", "queues stay")} paused by name or by another pattern.`
+      : "";
+    session.printChange(response, pattern, `Resumed ${matching(pattern, matched - still_paused)}${rest}`);
+  },
+);
 
 export const clearingPatterns = byPattern(
   "clear all matching queues; scripts must also pass --yes",

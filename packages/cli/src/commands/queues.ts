@@ -41,7 +41,7 @@ export const queues = rpcCommand("listQueues", {
   examples: ["corvo queue list", "corvo queue list --pattern 'emails.*'"],
   notes: [
     "SCHEDULED counts the jobs that are waiting for their time, and SUSPENDED those that are waiting at a step (see corvo job waiting-steps). A job that is waiting for an answer is both suspended and held.",
-    "The PAUSED column shows the pattern that has paused a queue, or yes if the queue was paused by its name. With --pattern, the totals and the paused patterns follow the table.",
+    "The PAUSED column shows the pattern that has paused a queue, or yes if the queue was paused by its name. With --pattern, the command also prints the total job counts of the matching queues, and any paused patterns, below the table.",
     "The LIMITS column shows each queue's concurrency limit, rate limit, maximum size, maximum size per group and priority ageing. The OLDEST column shows how long the next pending job has been waiting.",
     "The DISK column shows the space that the queue's finished jobs and large payloads use on each node. With -o wide, you also see the queue's own retention settings.",
     "Admins see the queues of all namespaces. On a sharded server, they see one namespace at a time, selected with --namespace.",
@@ -158,7 +158,7 @@ export const clear = rpcCommand("clearQueue", {
     "corvo queue clear emails.send --include-workflows",
   ],
   notes: [
-    "Jobs in other states are kept. Without --include-workflows, so are the jobs that have recorded a step, and the child jobs of steps.",
+    "Only pending and scheduled jobs are deleted. Jobs that have recorded a step, and the child jobs of steps, are kept unless you pass --include-workflows.",
     "On a terminal, you are asked to confirm unless you pass --yes.",
   ],
   async confirm({ session, request: { name, include_workflows, keep_delayed } }) {

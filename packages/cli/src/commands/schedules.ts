@@ -49,7 +49,7 @@ const set: CommandSpec = {
       flags: "--paused",
       description: "pause the schedule; if you omit this flag, an already paused schedule stays paused",
     },
-    { flags: "--description <text>", mayBeEmpty: true, description: "note that describes what the schedule is for" },
+    { flags: "--description <text>", mayBeEmpty: true, description: "text that explains what the schedule is for" },
     ...jobFlags,
     requestIdFlag,
   ],

@@ -47,7 +47,12 @@ export const demand = rpcCommand("getDemand", {
   notes: [
     "Demand leaves out the jobs that more workers would not help, such as jobs that are waiting for a limit, for their sequence or for a paused queue. With several queues, you get the total. With -o name, only the number is printed.",
   ],
-  overrides: { max: { description: "most jobs with limits or a group to count, up to 10000 (default: 1000)" } },
+  overrides: {
+    max: {
+      description:
+        "count at most this many of the waiting jobs that use a limit or belong to a group, up to 10000 (default: 1000). If more of them could start, the reported demand is too low",
+    },
+  },
   name: (response) => String(response.demand),
   print: ({ demand, active, runnable }, session) =>
     session.line(`Demand: ${demand} (${active} running, ${runnable} could start now)`),

@@ -116,7 +116,8 @@ const set: CommandSpec = {
     })),
     {
       flags: "--max-size <size>",
-      description: "most disk space for finished jobs, such as 10GB, or none; above it, the oldest are deleted early",
+      description:
+        "maximum disk space for the queue's finished jobs, such as 10GB, or 'none' for no limit. Above this size, the oldest finished jobs are deleted early",
     },
     requestIdFlag,
   ],

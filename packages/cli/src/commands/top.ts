@@ -19,7 +19,7 @@ export const top: CommandSpec = {
     { flags: "--interval <duration>", description: "time between refreshes, at least 200ms (default: 2s)" },
   ],
   notes: [
-    "Press ? to see the keyboard shortcuts. Press x to pause or resume the selected queue, or to retry its dead jobs. If you saved this server with corvo context set --production, you confirm these actions by typing the number of affected jobs.",
+    "Press ? to see the keyboard shortcuts. Press x to open a menu in which you can pause or resume the selected queue, or retry its dead jobs. If you saved this server with corvo context set --production, you confirm these actions by typing the number of affected jobs.",
     "Rates are calculated from the change between two refreshes.",
     "On a sharded server, you see one namespace at a time, selected with --namespace.",
   ],

@@ -37,17 +37,22 @@ export const undelete: CommandSpec = {
     { flags: "--until <time>", description: "with --since, leave out the jobs that were deleted after this time" },
     {
       flags: "--at <time>",
-      description: "instead of --since, use a continuous backup like a backup file that was taken at this time",
+      description:
+        "read the jobs from a continuous backup as they were at this time, instead of using --since. Unfinished jobs then come back held, because they may have run since",
     },
     { flags: "--queue <name>", description: "choose only the jobs of this queue", repeated: true },
     { flags: "--id <job>", description: "choose only the job with this full ID", repeated: true },
     { flags: "--state <names>", description: "choose only the jobs that were in these states, separated by commas" },
-    { flags: "--cluster-id <id>", description: "use a backup of this cluster, from which the server was restored" },
+    {
+      flags: "--cluster-id <id>",
+      description:
+        "ID of the cluster that wrote the backup, if this server was restored from that cluster. A restore changes the cluster ID, so you need this flag for a backup from before the restore",
+    },
     endpointFlag,
   ],
   notes: [
     "Jobs keep their IDs, attempts, steps, signals and holds, and those that the server still has are skipped. You see a preview and are asked to confirm, so scripts must pass --yes. It is safe to run the command again. It needs the key of an admin of the whole server.",
-    "With --since, jobs come back as they were just before their deletion, and workers can fetch them at once. A backup file does not show what happened later, so its unfinished jobs come back held. Find them with corvo search --where hold:undeleted.",
+    "With --since, jobs come back as they were just before their deletion, and workers can fetch them at once. Unfinished jobs from a backup file come back held instead, because they may have run since the backup was taken. Find them with corvo search --where hold:undeleted.",
     "Use -o name to list the IDs, or -o ndjson for the outcome of each job. The exit code is 3 if no job matches. It is 7 if some jobs cannot come back, or if the backup lacks the server's latest changes.",
     continuousBackupNote,
   ],

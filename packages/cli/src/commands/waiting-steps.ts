@@ -11,7 +11,7 @@ export const waitingSteps = rpcCommand("listWaitingSteps", {
   summary: "show how many jobs are waiting at each step, and for how long",
   examples: ["corvo job waiting-steps", "corvo job waiting-steps --queue orders.fulfil"],
   notes: [
-    "Steps are grouped by their pattern, which has * in place of numbers, IDs and everything after a slash. A job that is waiting at several steps counts once in each row. TYPICAL is the median time that the row's jobs have waited so far.",
+    "Steps are grouped by their pattern, which has * in place of numbers, IDs and everything after a slash. A job that is waiting at several steps can count in several rows, but never twice in the same row. TYPICAL is the median time that the row's jobs have waited so far.",
     "To list or change the jobs of a row, pass its step to corvo list or corvo bulk, for example with --waiting-step 'translate/*'.",
   ],
   overrides: { queue: "queue <name>" },

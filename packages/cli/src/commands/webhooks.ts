@@ -57,7 +57,7 @@ const setWebhook = rpcCommand("setWebhook", {
     secret: { description: "secret that Corvo uses to sign deliveries", mayBeEmpty: false },
     generate_secret: { description: "generate a signing secret, which is shown only once" },
     remove_secret: { description: "remove the secret, so that deliveries are no longer signed" },
-    all_queues: { description: "send the events of all queues again" },
+    all_queues: { description: "remove the webhook's queue filter, so that it receives events from all queues" },
     retry_limit: {
       min: 1,
       description: "maximum delivery attempts per event, from 1 to 100 (default: 20, which takes about 8 minutes)",

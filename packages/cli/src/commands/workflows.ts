@@ -24,7 +24,7 @@ const enqueueBatch: CommandSpec = {
   name: "enqueue",
   args: "<queue> <payloads>",
   usage: "[options] <queue> <@file | - | json array>",
-  summary: "enqueue many jobs at once as a complete batch",
+  summary: "create a batch and enqueue all of its jobs at once",
   mutates: true,
   examples: [
     `corvo batch enqueue images.resize '[{"id": 1}, {"id": 2}]' --callback images.done`,

@@ -25,7 +25,7 @@ export const flowFlags: readonly FlagSpec[] = [
   {
     flags: "--sequence-mode <mode>",
     description:
-      "what the job does to the sequence's latest job: append runs after it, replace overwrites its payload, collect adds items to its payload, and cancel cancels it (default: append)",
+      "how the new job affects the latest job in its sequence (default: append). With 'append', the new job runs after the latest job. With 'replace', the new payload overwrites the latest job's payload. With 'collect', the new items are added to the latest job's payload. With 'cancel', the latest job is cancelled",
   },
   {
     flags: "--sequence-max-delay <duration>",

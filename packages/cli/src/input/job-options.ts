@@ -84,7 +84,7 @@ export const jobFlags: readonly FlagSpec[] = [
   {
     flags: "--chain <queues>",
     description:
-      "queues in which to run follow-up jobs, one after another, once this job completes, for example resize,upload; to give the steps payloads, pass the chain as JSON or @file",
+      "queues in which to run follow-up jobs, one after another, once this job completes, for example resize,upload. To give those jobs payloads, pass a JSON object or @file instead. Its steps field lists each job's queue and payload, and starts with an entry that names only this job's queue",
   },
   {
     flags: "--on-failure <queue>",

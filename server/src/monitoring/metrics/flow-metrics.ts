@@ -81,7 +81,7 @@ export function flowMetrics(registry: Registry, replicas: readonly MeasuredRepli
   });
   new Counter({
     name: "corvo_flow_updates_total",
-    help: "Updates of the index that finds the next job among those with limits or a group. Many updates per started job mean that jobs combine very many different keys, which costs CPU time.",
+    help: "Updates of the index that finds the next job among those with limits or a group. Many updates per started job mean that the jobs' limit keys and groups occur in many combinations, as when every customer sends to every host. That costs CPU time.",
     registers,
     collect() {
       this.reset();

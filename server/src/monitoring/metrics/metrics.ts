@@ -327,12 +327,12 @@ export class Metrics {
     counter("corvo_lifecycle_streams_total", "Lifecycle streams that clients have opened.", () => streams.opened);
     counter(
       "corvo_lifecycle_overload_total",
-      "Lifecycle frames rejected because the server was overloaded.",
+      "Lifecycle frames rejected because the server was overloaded. A frame is one batch of enqueues, fetches and acknowledgements.",
       () => streams.overloaded,
     );
     counter(
       "corvo_lifecycle_idle_fetch_total",
-      "Fetches on lifecycle streams that returned no jobs after waiting for --idle-fetch-sleep.",
+      "Fetches that waited for --idle-fetch-sleep and returned no jobs. This counts only fetches on lifecycle streams, which the SDKs use to enqueue, fetch and acknowledge jobs.",
       () => streams.idleFetches,
     );
   }
@@ -394,7 +394,7 @@ export class Metrics {
     register(
       this.registry,
       "corvo_raft_queue_time_seconds",
-      "Time from when the first command of a log entry arrived until its response, in seconds.",
+      "Time that commands wait for their responses, in seconds. Corvo combines commands into log entries, and measures only the first command of each entry.",
       () => [{ labels: {}, ...this.queueTime.read() }],
     );
     register(

@@ -169,7 +169,7 @@ export class NodeMetrics {
       );
       const help = purge
         ? "Time of the last purge of finished jobs, as a Unix timestamp. 0 if there has been no purge."
-        : `Progress of the scheduler task that ${work}, as a Unix timestamp. This is the current time unless the scheduler is late.`;
+        : `The current time minus the scheduler's lag, as a Unix timestamp. It falls behind when the scheduler, which ${work}, is late.`;
       this.gauge(`corvo_scheduler_last_${task}_seconds`, help, () =>
         Math.floor((purge ? lastPurgeMs() : timersDoneMs()) / 1000),
       );

@@ -64,7 +64,7 @@ const families = {
   corvo_queue_paused: ["gauge", "1 if the queue is paused, otherwise 0. Only the leader reports this."],
   corvo_queue_demand: [
     "gauge",
-    `Number of the queue's jobs that are running or could start now, which is the figure to scale workers on. Waiting jobs that have a limit or a group are counted up to ${simulatedMax.perQueue} per queue. That cap is lower if many queues have a backlog of such jobs. Only the leader reports this.`,
+    `Number of the queue's jobs that are running or could start now, which is the figure to scale workers on. The value can be too low, because it includes at most ${simulatedMax.perQueue} waiting jobs that use a flow control limit or belong to a group. Once a scrape has checked ${simulatedMax.perScrape} such jobs, it counts at most ${simulatedMax.afterwards} of them in each remaining queue. Only the leader reports this.`,
   ],
   corvo_queue_workers: [
     "gauge",
