@@ -10,7 +10,10 @@ import {
 import type { Rng } from "../../packages/simulator/src/random.js";
 import { envelope } from "../../packages/transport/test/frames.js";
 
-/** A valid request before it is modified. None stores a job: the server's memory must stay the same. */
+/**
+ * A valid request before it is modified. It stores no job, because the server's memory must stay the same. A random
+ * modification can occasionally turn it into a request that does.
+ */
 export interface Request {
   verb: string;
   path: string;
