@@ -52,7 +52,7 @@ export const undelete: CommandSpec = {
   ],
   notes: [
     "Jobs keep their IDs, attempts, steps, signals and holds, and those that the server still has are skipped. You see a preview and are asked to confirm, so scripts must pass --yes. It is safe to run the command again. It needs the key of an admin of the whole server.",
-    "With --since, jobs come back as they were just before their deletion, and workers can fetch them at once. Unfinished jobs from a backup file come back held instead, because they may have run since the backup was taken. Find them with corvo search --where hold:undeleted.",
+    "With --since, jobs come back as they were just before their deletion, and workers can fetch them at once. Unfinished jobs from a backup file come back held instead, because they may have run since the backup was taken. Unfinished jobs also come back held if --cluster-id names a former cluster. Find the held jobs with corvo search --where hold:undeleted.",
     "Use -o name to list the IDs, or -o ndjson for the outcome of each job. The exit code is 3 if no job matches. It is 7 if some jobs cannot come back, or if the backup lacks the server's latest changes.",
     continuousBackupNote,
   ],

@@ -25,7 +25,7 @@ export const flowFlags: readonly FlagSpec[] = [
   {
     flags: "--sequence-mode <mode>",
     description:
-      "how the new job affects the latest job in its sequence (default: append). With 'append', the new job runs after the latest job. With 'replace', the new payload overwrites the latest job's payload. With 'collect', the new items are added to the latest job's payload. With 'cancel', the latest job is cancelled",
+      "how the new job affects the latest job in its sequence (default: append). With 'append', the new job runs after the latest job. With 'replace', the new payload overwrites the latest job's payload. With 'collect', the new items are added to the latest job's payload. With 'cancel', the latest job is cancelled. A mode takes effect only if the latest job was enqueued with the same mode. Otherwise, the new job is appended",
   },
   {
     flags: "--sequence-max-delay <duration>",
