@@ -16,9 +16,10 @@ const pathArguments = process.argv.slice(2).map((word) => relative(import.meta.d
 const isNamed = (file: string) =>
   pathArguments.some((path) => file.startsWith(path) && dirname(path) === dirname(file));
 
-/** Each project takes time to set up, so a part of a proof says which files it needs. */
+/** Each project takes time to set up, so the process that runs a suite says which files it needs. */
+const suiteFiles = process.env.CORVO_SUITE_FILES?.split(",");
 const testFiles =
-  process.env.CORVO_PROVE_FILES?.split(",") ??
+  suiteFiles ??
   listTestFiles().filter((file) => proving || tierOf(file) === "unit" || (tierOf(file) !== "proof" && isNamed(file)));
 
 /**
@@ -40,7 +41,7 @@ function projects() {
         include: files.filter((_, index) => index % count === part),
         // Their `afterAll` hooks run in reverse order, so a file is cleaned up before it is measured and judged.
         setupFiles: [
-          ...(proving || process.argv.includes("run") ? ["tools/testing/load-faster.ts"] : []),
+          ...(suiteFiles || process.argv.includes("run") ? ["tools/testing/load-faster.ts"] : []),
           ...(tierOf(files[0]) === "unit" ? ["tools/testing/forbid-programs.ts"] : []),
           "tools/testing/measure-file.ts",
           "server/test/clean-up-after.ts",
@@ -51,7 +52,7 @@ function projects() {
 }
 
 /**
- * The limit only ends a test that hangs. No test may depend on it. In a short proof it comes before the part's deadline,
+ * The limit only ends a test that hangs. No test may depend on it. In a short proof it comes before the suite's deadline,
  * so that the failure names the test and prints its servers' logs.
  */
 const timeoutMs = scaled(300_000, 3_900_000 + 2000 * proofSeconds, 900_000);
@@ -59,6 +60,7 @@ const timeoutMs = scaled(300_000, 3_900_000 + 2000 * proofSeconds, 900_000);
 /** Each project gets a copy of these settings, because `extends` would compile and run this file again for each one. */
 const settings = {
   sequence: { setupFiles: "list" },
+  tags: [{ name: "proof", description: "Only a proof runs this test, short or long.", skip: !proving }],
   isolate: false,
   testTimeout: timeoutMs,
   hookTimeout: timeoutMs,

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, it } from "vitest";
 import { smallFilesEnv } from "../server/test/small-files.js";
-import { longProof, proving, scaled } from "./scale.js";
+import { longProof, scaled } from "./scale.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
@@ -20,7 +20,10 @@ it.each(scaled(["1"], ["1", "3"]))(
   },
 );
 
-it.runIf(proving)("the demo drains a backlog that is larger than the memory limit", { timeout: 600_000 }, async () => {
+it("the demo drains a backlog that is larger than the memory limit", {
+  tags: ["proof"],
+  timeout: 600_000,
+}, async () => {
   const args = ["tools/demo.mjs", "--jobs", "2000", "--backlog"];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
   expect(stdout).toMatch(/2,000 acknowledged, 0 lost, \d+ delivered more than once, 0 accepted twice/);

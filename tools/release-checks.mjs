@@ -4,8 +4,9 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "./lib.mjs";
 import { checksumsOf } from "./pack/release.mjs";
-import { findUnprovenParts, recordsPath } from "./proof-records.mjs";
 import { checksumsFile, manifestFile, releasedApi, tagsOf } from "./release-steps.mjs";
+import { suiteNames } from "./suites/list.mjs";
+import { readRecords } from "./suites/records.mjs";
 
 const git = (cwd, ...args) => execFileSync("git", args, { cwd, encoding: "utf8" }).trim();
 const isDirty = (cwd) => git(cwd, "status", "--porcelain") !== "";
@@ -32,10 +33,12 @@ function checkProofs(version, cwd) {
   const frozen = git(cwd, "log", "-1", "--format=%h", "--", `conformance/releases/${version}`);
   if (frozen === "")
     return [`The data of ${version} is not recorded. Run npm run record:release, and commit the result.`];
-  const containsFrozen = (commit) =>
-    !commit.endsWith("-dirty") &&
-    spawnSync("git", ["merge-base", "--is-ancestor", frozen, commit], { cwd }).status === 0;
-  const unproven = findUnprovenParts(JSON.parse(readFileSync(join(cwd, recordsPath), "utf8")), containsFrozen);
+  const counts = (pass) =>
+    pass !== undefined &&
+    !pass.commit.endsWith("-dirty") &&
+    spawnSync("git", ["merge-base", "--is-ancestor", frozen, pass.commit], { cwd }).status === 0;
+  const records = readRecords(cwd);
+  const unproven = suiteNames.filter((name) => !counts(records[name]?.pass));
   if (unproven.length === 0) return [];
   const since = `since commit ${frozen} froze the data of ${version}`;
   return [`Some proofs have not passed on a clean checkout ${since}. Run npm run prove -- ${unproven.join(" ")}`];

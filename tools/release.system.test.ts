@@ -16,7 +16,7 @@ import {
 const load = (path: string) => import(new URL(path, import.meta.url).href);
 const { runAll, stepsOf } = await load("release-steps.mjs");
 const { checkApiBaseline, checkCheckout, checkFolder, describeCheckout } = await load("release-checks.mjs");
-const { partNames } = await load("proofs/parts.mjs");
+const { suiteNames } = await load("suites/list.mjs");
 
 const temporary = mkdtempSync(join(tmpdir(), "corvo-release-test-"));
 afterAll(() => rmSync(temporary, { recursive: true }));
@@ -44,8 +44,8 @@ function newRepository() {
     return git("rev-parse", "--short", "HEAD");
   };
   const recordPasses = (at: string, exceptions = {}) => {
-    const passes = Object.fromEntries(partNames.map((name: string) => [name, { commit: at, result: "passed" }]));
-    commit("tools/proofs/records.json", JSON.stringify({ ...passes, ...exceptions }));
+    const passes = Object.fromEntries(suiteNames.map((name: string) => [name, { pass: { commit: at } }]));
+    commit("tools/suites/records.json", JSON.stringify({ ...passes, ...exceptions }));
   };
   git("init", "--quiet");
   return { cwd, git, commit, recordPasses, first: commit("CHANGELOG.md", "# Changelog\n\n## 0.5.0\n") };
@@ -55,23 +55,23 @@ test("every proof must have passed on a commit that contains the version's recor
   const { cwd, commit, recordPasses, first } = newRepository();
   expect(checkCheckout("0.5.0", cwd)).toEqual([expect.stringContaining("Run npm run record:release")]);
   const frozen = commit("conformance/releases/0.5.0/formats.txt", "1");
-  recordPasses(frozen, { api: { commit: commit("fix.ts", ""), result: "passed" } });
+  recordPasses(frozen, { api: { pass: { commit: commit("fix.ts", "") } } });
   expect(checkCheckout("0.5.0", cwd)).toEqual([]);
 
   recordPasses(frozen, {
-    faults: { commit: first, result: "passed" },
-    soak: { commit: "0123456789", result: "passed" },
-    raft: { commit: frozen, result: "failed" },
+    faults: { pass: { commit: first } },
+    soak: { pass: { commit: "0123456789" } },
+    raft: { commit: frozen, result: "shortened" },
     api: undefined,
   });
   expect(checkCheckout("0.5.0", cwd)).toEqual([expect.stringMatching(/npm run prove -- faults soak raft api$/)]);
 
-  recordPasses(frozen, { soak: { commit: `${frozen}-dirty`, result: "passed" } });
+  recordPasses(frozen, { soak: { pass: { commit: `${frozen}-dirty` } } });
   expect(checkCheckout("0.5.0", cwd)).toEqual([expect.stringMatching(/npm run prove -- soak$/)]);
 
   recordPasses(frozen);
   commit("conformance/releases/0.5.0/formats.txt", "2");
-  expect(checkCheckout("0.5.0", cwd)).toEqual([expect.stringContaining(partNames.join(" "))]);
+  expect(checkCheckout("0.5.0", cwd)).toEqual([expect.stringContaining(suiteNames.join(" "))]);
 });
 
 test("uncommitted changes, a used tag, a stale changelog and an invalid version each prevent publishing", () => {

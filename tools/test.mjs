@@ -2,13 +2,13 @@
 // runs the unit tests and the smoke tests.
 import { allFinished, ensureBuilt, main, run, step } from "./lib.mjs";
 import { lint } from "./lint.mjs";
-import { describeOldestProof } from "./proof-records.mjs";
 import { checkCoreHashes } from "./raft-core.mjs";
+import { describeDueSuites } from "./suites/records.mjs";
 import { prepareSdks } from "./test-tools.mjs";
 import { listTestFiles, runTestFiles, tierOf } from "./testing/tiers.mjs";
 
 const help = `Installs, builds and lints Corvo, checks the generated code, and runs the unit tests and the smoke tests.
-It needs Node 20.19, Python 3.11 with pip and venv, and Git. CI also runs npm run test:system and npm run prove -- --short.
+It needs Node 20.19, Python 3.11 with pip and venv, and Git. It ends with the suites whose long proof has failed or is overdue.
 
 Usage: npm test -- [parts of paths]
 
@@ -40,7 +40,7 @@ main(
     const files = selectFiles(filters);
     await allFinished([prepareSdks(), buildAndCheck()]);
     await step("run the unit tests and the smoke tests", () => runTestFiles(files));
-    console.log(describeOldestProof());
+    console.log(describeDueSuites());
   },
   { help, options: {}, allowPositionals: true },
 );

@@ -11,13 +11,15 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
     # The tests use Debian's packages, and they create disks and network namespaces in order to break them.
     container:
       image: node:24-bookworm
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The last stage chooses its suites by the commits since their recorded passes.
       - uses: ./.github/actions/set-up
       - run: .ci/run
   # The README promises that this works without root, and with the oldest supported Node.

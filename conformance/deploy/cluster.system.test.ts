@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { expect, it, type TestContext } from "vitest";
 import { parse } from "yaml";
 import { temporaryDirectory } from "../../server/test/harness.js";
-import { proving } from "../../tools/scale.js";
 import { freePort } from "../test/cluster/nodes.js";
 import { addressOf, type Container, Containers, send } from "./containers.js";
 import { failingProbes, mutualTls, renderPods } from "./pods.js";
@@ -47,7 +46,7 @@ it("the compose file is valid", async () => {
 });
 
 // Its nodes find each other in the same way as those of the chart.
-it.runIf(proving)("the compose file forms a cluster", async (context) => {
+it("the compose file forms a cluster", { tags: ["proof"] }, async (context) => {
   const [http, peers] = await portsOf(context);
   const text = readFileSync(join(root, "deploy/docker-compose.cluster.yml"), "utf8");
   await survives(new Containers(services(text.replaceAll("9400", `${peers}`)), http));

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { cleanUpFromHere } from "../../server/test/clean-up.js";
 import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
-import { longProof, proving } from "../../tools/scale.js";
+import { longProof } from "../../tools/scale.js";
 import { installCorvo } from "../corvo-command.js";
 import { documentedWithoutSearch, leaderOf, threeVoters, until } from "../test/cluster/nodes.js";
 import { signIn, withAuthentication } from "./keys.js";
@@ -188,8 +188,9 @@ test("the multi-tenant application works as its README says, and its check finds
   );
 });
 
-test.runIf(proving)(
+test(
   "the multi-tenant application exceeds no limit and reorders nothing while leaders are killed",
+  { tags: ["proof"] },
   async () => {
     onTestFinished(cleanUpFromHere());
     const nodes = await threeVoters(undefined, documentedWithoutSearch);

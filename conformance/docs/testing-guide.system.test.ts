@@ -3,7 +3,6 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { environment, prepare } from "../../sdks/python/environment.mjs";
-import { proving } from "../../tools/scale.js";
 import { run } from "../deploy/programs.js";
 import { readPage, root } from "./pages.js";
 import { writeFile, writeGoModule } from "./programs.js";
@@ -32,6 +31,6 @@ test("the Python tests pass", async () => {
   expect(await runTests(await prepare(), "-m", "pytest", "-p", "corvo_pytest")).toContain("4 passed");
 }, 900_000);
 
-test.runIf(proving)("the Go tests pass", async () => {
+test("the Go tests pass", { tags: ["proof"] }, async () => {
   expect((await runTests("go", "test", "-v", "-timeout=60s")).match(/^--- PASS/gm)).toHaveLength(4);
 });

@@ -187,7 +187,7 @@ test("Python's drivers add only the jobs that commit, with the same options as e
   await expectSameJobs("python");
 }, 900_000);
 
-test.runIf(proving)("asyncpg, psycopg2 and asynchronous SQLAlchemy add only the jobs that commit", async () => {
+test("asyncpg, psycopg2 and asynchronous SQLAlchemy add only the jobs that commit", { tags: ["proof"] }, async () => {
   const wanted = ["asyncpg==0.32.0", "psycopg2-binary==2.9.13"];
   const packages = await install(`outbox-${wanted.join("-")}`, async (into) =>
     run(await prepare(), ["-m", "pip", "install", "--quiet", "--no-compile", "--target", into, ...wanted]),
@@ -226,14 +226,13 @@ test.runIf(longProof)(
 const go = (...args: string[]) =>
   run("go", ["run", ...args], { cwd: join(programs, "go"), env: { ...process.env, ...variables } });
 
-test.runIf(proving)(
-  "database/sql and pgx add only the jobs that commit, with the same options as enqueue",
-  async () => {
-    await go(".", postgresUrl);
-    await expectOnlyCommittedJobs("database_sql", "pgx");
-    await expectSameJobs("go");
-  },
-);
+test("database/sql and pgx add only the jobs that commit, with the same options as enqueue", {
+  tags: ["proof"],
+}, async () => {
+  await go(".", postgresUrl);
+  await expectOnlyCommittedJobs("database_sql", "pgx");
+  await expectSameJobs("go");
+});
 
 const page = readPage("docs/guides/outbox.md");
 const usersTable = /CREATE TABLE users [^`]*/.exec(page.text)![0];

@@ -1,32 +1,24 @@
-// Plays the cases on a single server. A proof plays all of them with every driver, both in `default` on one shard and in
-// another namespace on four shards. An ordinary run plays all of them with the TypeScript SDK on Node 20 and four shards, and
-// a fixed sample with each other driver on one shard. A proof also plays them with each SDK over HTTP/1.1. The cases with
-// proxies and processes of their own are in `deployments.system.test.ts`.
+// Plays the cases that need only a single server. Each SDK plays all of them on one shard, and the drivers of single protocols
+// play a sample. A proof plays all of them with every driver, adds Node 20 and HTTP/1.1, and repeats them in another namespace
+// on four shards. The other cases are played by `deployments.system.test.ts` and `cluster.system.test.ts`.
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { proving } from "../../tools/scale.js";
+import { proving, scaled } from "../../tools/scale.js";
 import { Bed } from "./bed.js";
-import { type Case, hasStep, isAboutDeployment, readCases } from "./case.js";
+import { type Case, isAboutDeployment, readCases } from "./case.js";
 import { plants, writePatch } from "./plants.js";
-import { node20Driver, playCases, protocolNames, sdkNames } from "./suite.js";
+import { node20Driver, playCases, protocolNames } from "./suite.js";
 
 const cases = readCases().filter((one) => !isAboutDeployment(one));
 const protocols = protocolNames();
 
-/** Returns the cases that a driver plays. The samples are offset from each other, so that they cover different cases. */
+/** Returns the cases that a driver plays. The protocols' samples are offset, so that they cover different cases. */
 function casesFor(driver: string): Case[] {
-  if (proving || driver === node20Driver) return cases;
-  if (protocols.includes(driver))
-    return cases.filter(
-      ({ name }, i) =>
-        i % (2 * protocols.length) === protocols.indexOf(driver) ||
-        (driver === "rest http/1.1" && name.startsWith("flow-")),
-    );
-  const noticesBug = ({ name }: Case) => Object.values(plants).some((p) => p.sdk === driver && p.noticedBy === name);
-  const offset = sdkNames().indexOf(driver);
-  // On Node 24, the TypeScript SDK differs only in how Node handles a network that fails.
-  const isSampled = (one: Case, i: number) =>
-    driver === "typescript" ? hasStep(one, "net") && !hasStep(one, "pause") : hasStep(one, "work") || i % 3 === offset;
-  return cases.filter((one, i) => isSampled(one, i) || noticesBug(one));
+  if (proving || !protocols.includes(driver)) return cases;
+  return cases.filter(
+    ({ name }, i) =>
+      i % (2 * protocols.length) === protocols.indexOf(driver) ||
+      (driver === "rest http/1.1" && name.startsWith("flow-")),
+  );
 }
 
 test("there are cases for what clients rely on, each with a name of its own", () => {
@@ -38,11 +30,11 @@ test("there are cases for what clients rely on, each with a name of its own", ()
 // Some cases wait in real time, so three groups of drivers run side by side. Each needs its own server, because cases
 // move its clock and break its network.
 const groups = [
-  { group: "TypeScript on Node 20", drivers: [node20Driver], shards: 4 },
-  { group: "Go and the protocols", drivers: ["go", ...protocols], shards: 1 },
-  { group: "the other SDKs", drivers: sdkNames().filter((sdk) => sdk !== "go"), shards: 1 },
+  { group: "TypeScript", drivers: scaled(["typescript"], ["typescript", node20Driver]) },
+  { group: "Go and the protocols", drivers: ["go", ...protocols] },
+  { group: "Python", drivers: ["python"] },
 ];
-const setups = proving ? [1, 4].flatMap((shards) => groups.map((group) => ({ ...group, shards }))) : groups;
+const setups = scaled([1], [1, 4]).flatMap((shards) => groups.map((group) => ({ ...group, shards })));
 
 describe.concurrent.each(setups)("$group, shards: $shards", ({ drivers, shards }) => {
   let bed: Bed;
@@ -67,7 +59,7 @@ describe.concurrent.each(setups)("$group, shards: $shards", ({ drivers, shards }
   // The first test has shown that the same case passes without the bug.
   const ownPlants = Object.entries(plants).filter(([, { sdk }]) => drivers.includes(sdk));
   test.sequential.each(ownPlants)("a case fails when its SDK has the bug %s", async (_, plant) => {
-    const noticing = casesFor(plant.sdk).filter(({ name }) => name === plant.noticedBy);
+    const noticing = cases.filter(({ name }) => name === plant.noticedBy);
     const { wrong } = await playCases(bed, plant.sdk, noticing, { plant });
     expect(wrong).toEqual([{ name: plant.noticedBy, why: expect.stringMatching(plant.why) }]);
   });

@@ -67,7 +67,7 @@ test("its own tests pass against real servers", async () => {
 }, 600_000);
 
 // A long proof runs these together with all the others, in the test above.
-test.runIf(shortProof)("the tests with the mark `proof` pass", async () => {
+test.runIf(shortProof)("the tests with the mark `proof` pass", { tags: ["proof"] }, async () => {
   expect(await run(python, ["-m", "pytest", "-q", "-p", "no:cacheprovider", "-m", "proof"])).not.toMatch(/skipped/);
 });
 

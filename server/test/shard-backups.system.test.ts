@@ -2,7 +2,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { proving } from "../../tools/scale.js";
 import { examineBackupFile, restoreDirectory } from "../src/index.js";
 import { admin, as } from "./auth-server.js";
 import { fillEverything, readEverything } from "./everything.js";
@@ -72,7 +71,7 @@ describe("a server with four shards", () => {
   });
 
   // A restore writes a log of the default size for each shard, which is too slow to do three times in an ordinary run.
-  test.runIf(proving)("is restored into a directory, with each namespace in its shard", async () => {
+  test("is restored into a directory, with each namespace in its shard", { tags: ["proof"] }, async () => {
     const [file, dir] = [asFile(backup), temporaryDirectory()];
     const examined = await examineBackupFile(file);
     expect(examined).toMatchObject({ liveJobs: 3, finishedJobs: 3 });

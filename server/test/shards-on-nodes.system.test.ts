@@ -9,7 +9,6 @@ import { sleep } from "@corvo/protocol";
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { until } from "../../conformance/test/cluster/nodes.js";
 import { freePort } from "../../packages/bench/src/free-port.js";
-import { proving } from "../../tools/scale.js";
 import { admin, as } from "./auth-server.js";
 import { CodeqClient, staticToken } from "./codeq-server.js";
 import { Reader } from "./event-reader.js";
@@ -351,7 +350,7 @@ test("the leaders are spread again after a node is lost, and after it returns", 
   await evenLeaders();
 });
 
-test.runIf(proving)("the leaders are spread again after a rolling restart", async () => {
+test("the leaders are spread again after a rolling restart", { tags: ["proof"] }, async () => {
   const expectJobs = await addJobs("restart");
   for (const node of [0, 1, 2]) {
     await nodes[node].stop();

@@ -1,7 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
 import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { Receiver } from "../../../server/test/receiver.js";
-import { proving } from "../../../tools/scale.js";
 import { type ClusterNode, documented, leaderOf, nodesOf, until, voting } from "./nodes.js";
 
 beforeEach(cleanUpFromHere);
@@ -99,7 +98,7 @@ class Load {
   }
 }
 
-test.runIf(proving)("a leader that is killed under load loses no task, no result and no lease", async () => {
+test("a leader that is killed under load loses no task, no result and no lease", { tags: ["proof"] }, async () => {
   const nodes = await nodesOf(documented);
   const backoff = { BACKOFF_POLICY: "fixed", BACKOFF_BASE_SECONDS: "1" };
   await nodes[0].start(backoff);

@@ -137,7 +137,7 @@ const cheats: Record<string, (command: Command) => Command | Outcome> = {
     command.verb === "putLimit" ? { ...command, concurrency: 100, rate: 100, burst: 100 } : command,
 };
 
-test.runIf(proving).each(Object.keys(cheats))("found: the load reports '%s'", async (finding) => {
+test.each(Object.keys(cheats))("found: the load reports '%s'", { tags: ["proof"] }, async (finding) => {
   const round = simulate(revealingSeed, async (testbed, random) => {
     const call = testbed.call.bind(testbed);
     testbed.call = async (command) => {

@@ -11,7 +11,6 @@ import { cleanUpFromHere } from "../../../server/test/clean-up.js";
 import { serve } from "../../../server/test/harness.js";
 import { spawnServer } from "../../../server/test/process.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
-import { proving } from "../../../tools/scale.js";
 import { dataDirOf } from "./faults.js";
 import {
   type ClusterNode,
@@ -131,7 +130,7 @@ test("a node that crashes after it has applied its own replacement completes the
 });
 
 // In an ordinary run, the simulator covers other kinds of damage.
-test.runIf(proving)("members with damaged data get those of the others, without a person", async () => {
+test("members with damaged data get those of the others, without a person", { tags: ["proof"] }, async () => {
   const nodes = await threeVoters();
   const [first, second, third] = nodes;
   const jobs = await Promise.all(Array.from({ length: 10 }, () => complete(second)));
@@ -173,7 +172,9 @@ test.runIf(proving)("members with damaged data get those of the others, without 
     for (const node of nodes) expect(await jobOnceStarted(node, id)).toMatchObject({ state: "completed" });
 });
 
-test.runIf(proving)("a member whose data are damaged right after it joined gets them from the others", async () => {
+test("a member whose data are damaged right after it joined gets them from the others", {
+  tags: ["proof"],
+}, async () => {
   const nodes = await nodesOf(documented);
   const [first, ...others] = nodes;
   await first.start();
@@ -190,29 +191,28 @@ test.runIf(proving)("a member whose data are damaged right after it joined gets 
   await healed(nodes);
 });
 
-test.runIf(proving)(
-  "without a leader, a member keeps its damaged data; the third damage within an hour is for a person",
-  async () => {
-    const nodes = await threeVoters();
-    const [first, second, third] = nodes;
-    await Promise.all(nodes.map((node) => node.kill()));
-    const dir = dataDirOf(third);
+test("without a leader, a member keeps its damaged data; the third damage within an hour is for a person", {
+  tags: ["proof"],
+}, async () => {
+  const nodes = await threeVoters();
+  const [first, second, third] = nodes;
+  await Promise.all(nodes.map((node) => node.kill()));
+  const dir = dataDirOf(third);
+  rmSync(join(dir, "hard-state"));
+  const starting = third.start();
+  const waiting = third.process.line(/waiting for the leader to let this node rejoin.*no other node is responding/);
+  await Promise.race([waiting, starting.then(() => expect.unreachable("it serves with damaged data"))]);
+  expect(existsSync(join(dir, "log"))).toBe(true);
+  expect((await third.rest.get("cluster/status")).text).toContain("this node's data is damaged");
+  await Promise.all([first.start(), second.start(), starting]);
+  await healed(nodes);
+  for (const damage of [2, 3]) {
+    await third.kill();
     rmSync(join(dir, "hard-state"));
-    const starting = third.start();
-    const waiting = third.process.line(/waiting for the leader to let this node rejoin.*no other node is responding/);
-    await Promise.race([waiting, starting.then(() => expect.unreachable("it serves with damaged data"))]);
-    expect(existsSync(join(dir, "log"))).toBe(true);
-    expect((await third.rest.get("cluster/status")).text).toContain("this node's data is damaged");
-    await Promise.all([first.start(), second.start(), starting]);
-    await healed(nodes);
-    for (const damage of [2, 3]) {
-      await third.kill();
-      rmSync(join(dir, "hard-state"));
-      if (damage === 3) await expect(third.start()).rejects.toThrow(/damaged 3 times within an hour/);
-      else {
-        await third.start();
-        await healed(nodes);
-      }
+    if (damage === 3) await expect(third.start()).rejects.toThrow(/damaged 3 times within an hour/);
+    else {
+      await third.start();
+      await healed(nodes);
     }
-  },
-);
+  }
+});

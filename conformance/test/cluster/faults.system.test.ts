@@ -257,8 +257,9 @@ test("the checks notice a job that appears in another namespace", async () => {
 });
 
 // In an ordinary run, planted-losses.system.test.ts plants the same loss on a single node.
-test.runIf(proving).each(shortProof ? [oneShard] : [oneShard, fourShards])(
+test.each(shortProof ? [oneShard] : [oneShard, fourShards])(
   "the checks notice lost jobs when all nodes get an old copy of their data (shards: $shards)",
+  { tags: ["proof"] },
   async (setup) => {
     const { violations } = await runCluster(setup, ["rolledBack"], seedOr(2026));
     expect(violations).toContainEqual(expect.stringMatching(/^(durability|integrity|idempotency|finality|leases): /));
@@ -266,7 +267,9 @@ test.runIf(proving).each(shortProof ? [oneShard] : [oneShard, fourShards])(
 );
 
 // A cluster mostly waits for its fault to end, so two run side by side.
-test.runIf(proving)("one shard survives every kind of fault", () => prove(oneShard, shortProof ? 1 : 2, 0.5));
+test("one shard survives every kind of fault", { tags: ["proof"] }, () => prove(oneShard, shortProof ? 1 : 2, 0.5));
 
 // It runs until the proof's time is up, so it gets all of that time if it is selected with `-t "eight namespaces"`.
-test.runIf(proving)("four shards with eight namespaces survive every kind of fault", () => prove(fourShards, 1, 1));
+test("four shards with eight namespaces survive every kind of fault", { tags: ["proof"] }, () =>
+  prove(fourShards, 1, 1),
+);

@@ -32,8 +32,9 @@ test("after kill -9 at each failpoint in turn, every acknowledged job is there e
   expect(history.jobs.size).toBeGreaterThan(0);
 }, 600_000);
 
-test.runIf(proving).each(shortProof ? named.filter((_, i) => i % 12 === 0) : named)(
+test.each(shortProof ? named.filter((_, i) => i % 12 === 0) : named)(
   "every acknowledged job survives kill -9 at the first pass of %s, at a random moment, and at a later pass",
+  { tags: ["proof"] },
   async (failpoint) => {
     const [dir, history, random] = [temporaryDirectory(), new History(), generator(seed + named.indexOf(failpoint))];
     if (isAtStart(failpoint)) await crash(dir, history, random);

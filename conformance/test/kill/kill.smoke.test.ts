@@ -10,7 +10,11 @@ const killsPerSeed = scaled(3, 10, 3);
 
 test("after kill -9 at random moments, every acknowledged job is there exactly once", killAndCheck);
 
-test.runIf(shortProof)("after kill -9 at random moments, deleted jobs are still erased", killAndCheck);
+test.runIf(shortProof)(
+  "after kill -9 at random moments, deleted jobs are still erased",
+  { tags: ["proof"] },
+  killAndCheck,
+);
 
 /** Kills servers under load, and checks their data. A proof also waits for the erasure of deleted jobs. */
 async function killAndCheck(): Promise<void> {

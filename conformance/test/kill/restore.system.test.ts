@@ -7,7 +7,7 @@ import { beforeAll, expect, test } from "vitest";
 import { temporaryDirectory } from "../../../server/test/harness.js";
 import { corvoArgs } from "../../../server/test/process.js";
 import { withoutSearch } from "../../../server/test/small-files.js";
-import { proving, scaled } from "../../../tools/scale.js";
+import { scaled } from "../../../tools/scale.js";
 import { add, corvo, counts, killedAt, living, verified } from "./aimed.js";
 
 const flags = withoutSearch;
@@ -78,7 +78,7 @@ test("a restore that dies leaves the old content or the new one, wherever that w
 });
 
 // In an ordinary run, server/test/restore.system.test.ts checks this with a smaller backup.
-test.runIf(proving)("a restore over HTTP that nothing ends", async () => {
+test("a restore over HTTP that nothing ends", { tags: ["proof"] }, async () => {
   const dir = temporaryDirectory();
   await living(dir, flags, async ({ port, lines }) => {
     expect(await upload(port)).toBe(200);

@@ -1,10 +1,10 @@
-// Tests that a part of `npm run prove` leaves nothing behind when it is stopped.
+// Tests that a suite leaves nothing behind when it is stopped.
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { canMakeMachines } from "../conformance/test/cluster/machines.js";
+import { canMakeMachines } from "../../conformance/test/cluster/machines.js";
 
-const { supervise } = await import(new URL("proofs/supervise.mjs", import.meta.url).href);
+const { supervise } = await import(new URL("supervise.mjs", import.meta.url).href);
 
 /** Runs a program that hangs, stops it when it has sent a message, and returns that message. */
 async function stopAfterMessage<T>(program: string): Promise<T> {
