@@ -16,10 +16,6 @@ import (
 
 // stubs holds the Connect client of each service.
 type stubs struct {
-	worker corvov1connect.WorkerServiceClient
-
-	step corvov1connect.StepServiceClient
-
 	explain corvov1connect.ExplainServiceClient
 
 	queue corvov1connect.QueueServiceClient
@@ -31,6 +27,8 @@ type stubs struct {
 	agent corvov1connect.AgentServiceClient
 
 	auth corvov1connect.AuthServiceClient
+
+	worker corvov1connect.WorkerServiceClient
 
 	job corvov1connect.JobServiceClient
 
@@ -60,9 +58,9 @@ type stubs struct {
 
 	scheduling corvov1connect.SchedulingServiceClient
 
-	storage corvov1connect.StorageServiceClient
+	step corvov1connect.StepServiceClient
 
-	subscription corvov1connect.SubscriptionServiceClient
+	storage corvov1connect.StorageServiceClient
 
 	undelete corvov1connect.UndeleteServiceClient
 
@@ -70,14 +68,13 @@ type stubs struct {
 }
 
 func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOption) (s stubs) {
-	s.worker = corvov1connect.NewWorkerServiceClient(client, url, options...)
-	s.step = corvov1connect.NewStepServiceClient(client, url, options...)
 	s.explain = corvov1connect.NewExplainServiceClient(client, url, options...)
 	s.queue = corvov1connect.NewQueueServiceClient(client, url, options...)
 	s.cluster = corvov1connect.NewClusterServiceClient(client, url, options...)
 	s.admin = corvov1connect.NewAdminServiceClient(client, url, options...)
 	s.agent = corvov1connect.NewAgentServiceClient(client, url, options...)
 	s.auth = corvov1connect.NewAuthServiceClient(client, url, options...)
+	s.worker = corvov1connect.NewWorkerServiceClient(client, url, options...)
 	s.job = corvov1connect.NewJobServiceClient(client, url, options...)
 	s.search = corvov1connect.NewSearchServiceClient(client, url, options...)
 	s.batch = corvov1connect.NewBatchServiceClient(client, url, options...)
@@ -92,8 +89,8 @@ func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOp
 	s.output = corvov1connect.NewOutputServiceClient(client, url, options...)
 	s.schedule = corvov1connect.NewScheduleServiceClient(client, url, options...)
 	s.scheduling = corvov1connect.NewSchedulingServiceClient(client, url, options...)
+	s.step = corvov1connect.NewStepServiceClient(client, url, options...)
 	s.storage = corvov1connect.NewStorageServiceClient(client, url, options...)
-	s.subscription = corvov1connect.NewSubscriptionServiceClient(client, url, options...)
 	s.undelete = corvov1connect.NewUndeleteServiceClient(client, url, options...)
 	s.webhook = corvov1connect.NewWebhookServiceClient(client, url, options...)
 	return s
@@ -110,23 +107,6 @@ type Batches struct{ c *Client }
 
 // Schedules manages schedules, which enqueue jobs at recurring times.
 type Schedules struct{ c *Client }
-
-// DeleteSignals deletes a job's unread signals of one name. Signals that a step has already received stay in
-// that step's record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if
-// the job has finished.
-//
-// jobID: The ID of the job. You can also identify the job by its key.
-//
-// name: The name of the signals to delete.
-//
-// Result: The number of signals that were deleted.
-func (c *Client) DeleteSignals(ctx context.Context, jobID string, name string, options ...CallOption) (int, error) {
-	check, request := new(convert.Check), new(corvov1.DeleteSignalsRequest)
-	request.JobId = jobID
-	request.Name = name
-	response, err := checkedCall(ctx, c, check, c.rpc.step.DeleteSignals, request, options...)
-	return int(response.GetDeleted()), err
-}
 
 // Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
 // back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
@@ -285,6 +265,23 @@ func (c *Client) CreateJobToken(ctx context.Context, jobID string, o CreateJobTo
 	request.Signals = o.Signals
 	response, err := checkedCall(ctx, c, check, c.rpc.output.CreateJobToken, request)
 	return decodeJobToken(response), err
+}
+
+// DeleteSignals deletes a job's unread signals of one name. Signals that a step has already received stay in
+// that step's record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if
+// the job has finished.
+//
+// jobID: The ID of the job. You can also identify the job by its key.
+//
+// name: The name of the signals to delete.
+//
+// Result: The number of signals that were deleted.
+func (c *Client) DeleteSignals(ctx context.Context, jobID string, name string, options ...CallOption) (int, error) {
+	check, request := new(convert.Check), new(corvov1.DeleteSignalsRequest)
+	request.JobId = jobID
+	request.Name = name
+	response, err := checkedCall(ctx, c, check, c.rpc.step.DeleteSignals, request, options...)
+	return int(response.GetDeleted()), err
 }
 
 // Seal seals a batch, so that no more jobs can be added to it. If the batch is empty or all of its jobs have
@@ -1165,47 +1162,6 @@ func decodeJobError(message *corvov1.JobError) (value JobError) {
 	return value
 }
 
-// StepKind is what a step does.
-type StepKind string
-
-// The values of [StepKind].
-const (
-	// The step runs a function on the worker.
-	StepKindRun StepKind = "run"
-
-	// The step waits for a signal, another step or a deadline.
-	StepKindWait StepKind = "wait"
-
-	// The step enqueues a child job and takes its result.
-	StepKindCall StepKind = "call"
-
-	// The step asks a person a question, and waits for the answer or a deadline.
-	StepKindQuestion StepKind = "question"
-
-	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's
-	// error, and is empty after a cancellation. From then on, the only steps that can start are undo functions,
-	// which are named `NAME~undo`.
-	StepKindRollback StepKind = "rollback"
-)
-
-// StepState is the state of a step.
-type StepState string
-
-// The values of [StepState].
-const (
-	// The step has started and has not finished.
-	StepStateOpen StepState = "open"
-
-	// The step has finished without an error. This includes a wait that timed out and a question that was rejected.
-	StepStateCompleted StepState = "completed"
-
-	// The step has failed, and is not run again unless you retry the job.
-	StepStateFailed StepState = "failed"
-
-	// The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
-	StepStateCancelled StepState = "cancelled"
-)
-
 // JobState is the state of a job.
 type JobState string
 
@@ -1353,6 +1309,47 @@ const (
 
 	// Enqueues a job for each of the last 100 missed runs, oldest first.
 	CatchUpAll CatchUp = "all"
+)
+
+// StepKind is what a step does.
+type StepKind string
+
+// The values of [StepKind].
+const (
+	// The step runs a function on the worker.
+	StepKindRun StepKind = "run"
+
+	// The step waits for a signal, another step or a deadline.
+	StepKindWait StepKind = "wait"
+
+	// The step enqueues a child job and takes its result.
+	StepKindCall StepKind = "call"
+
+	// The step asks a person a question, and waits for the answer or a deadline.
+	StepKindQuestion StepKind = "question"
+
+	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's
+	// error, and is empty after a cancellation. From then on, the only steps that can start are undo functions,
+	// which are named `NAME~undo`.
+	StepKindRollback StepKind = "rollback"
+)
+
+// StepState is the state of a step.
+type StepState string
+
+// The values of [StepState].
+const (
+	// The step has started and has not finished.
+	StepStateOpen StepState = "open"
+
+	// The step has finished without an error. This includes a wait that timed out and a question that was rejected.
+	StepStateCompleted StepState = "completed"
+
+	// The step has failed, and is not run again unless you retry the job.
+	StepStateFailed StepState = "failed"
+
+	// The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
+	StepStateCancelled StepState = "cancelled"
 )
 
 // EventType is the types of events. Events, filters and webhooks name a type in lower case and without the

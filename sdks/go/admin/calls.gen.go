@@ -44,10 +44,6 @@ type Client struct {
 
 // stubs holds the Connect client of each service.
 type stubs struct {
-	worker corvov1connect.WorkerServiceClient
-
-	step corvov1connect.StepServiceClient
-
 	explain corvov1connect.ExplainServiceClient
 
 	queue corvov1connect.QueueServiceClient
@@ -59,6 +55,8 @@ type stubs struct {
 	agent corvov1connect.AgentServiceClient
 
 	auth corvov1connect.AuthServiceClient
+
+	worker corvov1connect.WorkerServiceClient
 
 	job corvov1connect.JobServiceClient
 
@@ -88,9 +86,9 @@ type stubs struct {
 
 	scheduling corvov1connect.SchedulingServiceClient
 
-	storage corvov1connect.StorageServiceClient
+	step corvov1connect.StepServiceClient
 
-	subscription corvov1connect.SubscriptionServiceClient
+	storage corvov1connect.StorageServiceClient
 
 	undelete corvov1connect.UndeleteServiceClient
 
@@ -98,14 +96,13 @@ type stubs struct {
 }
 
 func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOption) (s stubs) {
-	s.worker = corvov1connect.NewWorkerServiceClient(client, url, options...)
-	s.step = corvov1connect.NewStepServiceClient(client, url, options...)
 	s.explain = corvov1connect.NewExplainServiceClient(client, url, options...)
 	s.queue = corvov1connect.NewQueueServiceClient(client, url, options...)
 	s.cluster = corvov1connect.NewClusterServiceClient(client, url, options...)
 	s.admin = corvov1connect.NewAdminServiceClient(client, url, options...)
 	s.agent = corvov1connect.NewAgentServiceClient(client, url, options...)
 	s.auth = corvov1connect.NewAuthServiceClient(client, url, options...)
+	s.worker = corvov1connect.NewWorkerServiceClient(client, url, options...)
 	s.job = corvov1connect.NewJobServiceClient(client, url, options...)
 	s.search = corvov1connect.NewSearchServiceClient(client, url, options...)
 	s.batch = corvov1connect.NewBatchServiceClient(client, url, options...)
@@ -120,8 +117,8 @@ func newStubs(client connect.HTTPClient, url string, options ...connect.ClientOp
 	s.output = corvov1connect.NewOutputServiceClient(client, url, options...)
 	s.schedule = corvov1connect.NewScheduleServiceClient(client, url, options...)
 	s.scheduling = corvov1connect.NewSchedulingServiceClient(client, url, options...)
+	s.step = corvov1connect.NewStepServiceClient(client, url, options...)
 	s.storage = corvov1connect.NewStorageServiceClient(client, url, options...)
-	s.subscription = corvov1connect.NewSubscriptionServiceClient(client, url, options...)
 	s.undelete = corvov1connect.NewUndeleteServiceClient(client, url, options...)
 	s.webhook = corvov1connect.NewWebhookServiceClient(client, url, options...)
 	return s
@@ -158,44 +155,6 @@ type Limits struct{ c *Client }
 
 // Webhooks manages webhooks, which send events to other systems.
 type Webhooks struct{ c *Client }
-
-// ServerInfo returns the server's version and limits. You do not need credentials to call this method.
-func (c *Client) ServerInfo(ctx context.Context) (ServerInfo, error) {
-	check, request := new(convert.Check), new(corvov1.GetServerInfoRequest)
-	response, err := checkedCall(ctx, c, check, c.rpc.worker.GetServerInfo, request)
-	return decodeServerInfo(response), err
-}
-
-// PreviewRetryOptions holds the options of [Client.PreviewRetry].
-type PreviewRetryOptions struct {
-	// FromStep previews a retry from this step.
-	FromStep string
-
-	// FromStart previews a retry from the beginning.
-	FromStart bool
-
-	// KeepSteps previews a retry that keeps the results of all steps except the one in `FromStep`.
-	KeepSteps bool
-
-	// Force previews a retry that goes ahead although some of the job's work may not have been undone.
-	Force bool
-}
-
-// PreviewRetry lists the steps that `Retry` would run again with the same options, and the steps that it would
-// keep. It changes nothing. If the job's steps do not allow that retry, you get the error that `Retry` would
-// return. For a job that has not finished, the response is empty.
-//
-// jobID: The ID of the job. You can also identify the job by its key.
-func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
-	check, request := new(convert.Check), new(corvov1.PreviewRetryRequest)
-	request.JobId = jobID
-	request.FromStep = o.FromStep
-	request.FromStart = o.FromStart
-	request.KeepSteps = o.KeepSteps
-	request.Force = o.Force
-	response, err := checkedCall(ctx, c, check, c.rpc.step.PreviewRetry, request)
-	return decodePreviewRetryResult(response), err
-}
 
 // Explain returns every reason why a job is not running, along with its position in the queue and its estimated
 // start time. If the job is running or has finished, the response says so.
@@ -512,6 +471,13 @@ func (c *Client) ResumeWorker(ctx context.Context, workerID string, options ...c
 	return err
 }
 
+// ServerInfo returns the server's version and limits. You do not need credentials to call this method.
+func (c *Client) ServerInfo(ctx context.Context) (ServerInfo, error) {
+	check, request := new(convert.Check), new(corvov1.GetServerInfoRequest)
+	response, err := checkedCall(ctx, c, check, c.rpc.worker.GetServerInfo, request)
+	return decodeServerInfo(response), err
+}
+
 // ListEventsOptions holds the options of [Client.Events].
 type ListEventsOptions struct {
 	// After returns only events with a sequence number above this value. Use it to resume where you stopped. By
@@ -636,6 +602,37 @@ func (c *Client) Demand(ctx context.Context, queues []string, o DemandOptions) (
 	request.Max = check.Int32("max", o.Max)
 	response, err := checkedCall(ctx, c, check, c.rpc.scheduling.GetDemand, request)
 	return decodeDemand(response), err
+}
+
+// PreviewRetryOptions holds the options of [Client.PreviewRetry].
+type PreviewRetryOptions struct {
+	// FromStep previews a retry from this step.
+	FromStep string
+
+	// FromStart previews a retry from the beginning.
+	FromStart bool
+
+	// KeepSteps previews a retry that keeps the results of all steps except the one in `FromStep`.
+	KeepSteps bool
+
+	// Force previews a retry that goes ahead although some of the job's work may not have been undone.
+	Force bool
+}
+
+// PreviewRetry lists the steps that `Retry` would run again with the same options, and the steps that it would
+// keep. It changes nothing. If the job's steps do not allow that retry, you get the error that `Retry` would
+// return. For a job that has not finished, the response is empty.
+//
+// jobID: The ID of the job. You can also identify the job by its key.
+func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
+	check, request := new(convert.Check), new(corvov1.PreviewRetryRequest)
+	request.JobId = jobID
+	request.FromStep = o.FromStep
+	request.FromStart = o.FromStart
+	request.KeepSteps = o.KeepSteps
+	request.Force = o.Force
+	response, err := checkedCall(ctx, c, check, c.rpc.step.PreviewRetry, request)
+	return decodePreviewRetryResult(response), err
 }
 
 // SetRetentionOptions holds the options of [Client.SetRetention].
@@ -1400,23 +1397,6 @@ func (g *Batches) Chain(ctx context.Context, chainID string) (ChainInfo, error) 
 	return decodeChainInfo(response.GetChain()), err
 }
 
-// ListChainsOptions holds the options of [Batches.Chains].
-type ListChainsOptions struct {
-	// State returns only chains in this state. By default you get all chains.
-	State string
-}
-
-// Chains iterates over chains, newest first.
-func (g *Batches) Chains(ctx context.Context, o ListChainsOptions) iter.Seq2[ChainInfo, error] {
-	return convert.Pages(func(cursor string) ([]ChainInfo, string, error) {
-		check, request := new(convert.Check), new(corvov1.ListChainsRequest)
-		request.State = o.State
-		request.Cursor, request.Limit = cursor, 200
-		response, err := checkedCall(ctx, g.c, check, g.c.rpc.batch.ListChains, request)
-		return convert.MapList(response.GetChains(), func(item *corvov1.ChainInfo) ChainInfo { return decodeChainInfo(item) }), response.GetCursor(), err
-	})
-}
-
 // Dependencies returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
 // `NOT_FOUND` if the job does not exist.
 //
@@ -1847,52 +1827,6 @@ func (g *Webhooks) SetCallbackSecret(ctx context.Context, secret string, options
 	request.Secret = secret
 	_, err := checkedCall(ctx, g.c, check, g.c.rpc.webhook.SetCallbackSecret, request, options...)
 	return err
-}
-
-// ServerInfo is a server's version and limits.
-type ServerInfo struct {
-	// ServerVersion is the server's version, for example `0.5.0`.
-	ServerVersion string
-
-	// APIVersion is the version of the API that the server implements.
-	APIVersion string
-
-	// PayloadBytesMax is the maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0,
-	// only the 16 MiB limit on requests applies.
-	PayloadBytesMax int64
-
-	// Features lists the optional features that the server supports, such as `flow`, `time_limit` and
-	// `watch_leases`. If an older server does not list a feature, it ignores that feature's options.
-	Features []string
-}
-
-// PreviewRetryResult is the result of `PreviewRetry`. Both lists are in the order in which the steps were
-// created.
-type PreviewRetryResult struct {
-	// RepeatedSteps lists the steps that run again or continue when the handler reaches them.
-	RepeatedSteps []PreviewedStep
-
-	// KeptSteps lists the steps that the retry does not run again. The handler gets their recorded result or error
-	// instead.
-	KeptSteps []PreviewedStep
-}
-
-// PreviewedStep is what a retry does with one step.
-type PreviewedStep struct {
-	// Name is the step's name.
-	Name string
-
-	// Kind is what the step does.
-	Kind corvo.StepKind
-
-	// State is the step's state before the retry.
-	State corvo.StepState
-
-	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
-	// second time. The retry gives a new key to a completed function that runs again. It can also give one to a
-	// failed or cancelled function, if the handler went on to further steps afterwards. For a step that started a
-	// child job, this field is true if the retry starts a new child, and false if the same child resumes.
-	NewKey bool
 }
 
 // Explanation is why a job is not running, and when it is likely to start.
@@ -3004,6 +2938,23 @@ type AuditMetadata struct {
 	Query string
 }
 
+// ServerInfo is a server's version and limits.
+type ServerInfo struct {
+	// ServerVersion is the server's version, for example `0.5.0`.
+	ServerVersion string
+
+	// APIVersion is the version of the API that the server implements.
+	APIVersion string
+
+	// PayloadBytesMax is the maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0,
+	// only the 16 MiB limit on requests applies.
+	PayloadBytesMax int64
+
+	// Features lists the optional features that the server supports, such as `flow`, `time_limit` and
+	// `watch_leases`. If an older server does not list a feature, it ignores that feature's options.
+	Features []string
+}
+
 // JobFilter holds conditions for selecting jobs. A job must meet all of the conditions that you set. Times are
 // compared to the millisecond.
 //
@@ -4082,6 +4033,35 @@ type Demand struct {
 	Demand int64
 }
 
+// PreviewRetryResult is the result of `PreviewRetry`. Both lists are in the order in which the steps were
+// created.
+type PreviewRetryResult struct {
+	// RepeatedSteps lists the steps that run again or continue when the handler reaches them.
+	RepeatedSteps []PreviewedStep
+
+	// KeptSteps lists the steps that the retry does not run again. The handler gets their recorded result or error
+	// instead.
+	KeptSteps []PreviewedStep
+}
+
+// PreviewedStep is what a retry does with one step.
+type PreviewedStep struct {
+	// Name is the step's name.
+	Name string
+
+	// Kind is what the step does.
+	Kind corvo.StepKind
+
+	// State is the step's state before the retry.
+	State corvo.StepState
+
+	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
+	// second time. The retry gives a new key to a completed function that runs again. It can also give one to a
+	// failed or cancelled function, if the handler went on to further steps afterwards. For a step that started a
+	// child job, this field is true if the retry starts a new child, and false if the same child resumes.
+	NewKey bool
+}
+
 // WebhookInfo is a webhook with its settings and delivery statistics.
 type WebhookInfo struct {
 	// ID is the webhook's ID. It starts with `wh_`, unless you chose the ID yourself.
@@ -4264,37 +4244,6 @@ type BulkResult struct {
 	// DamagedJobIDs lists the jobs that were not changed because of damage on disk, including those whose payloads
 	// the filter could not read. At most 100 are listed.
 	DamagedJobIDs []string
-}
-
-func decodeServerInfo(message *corvov1.GetServerInfoResponse) (value ServerInfo) {
-	if message == nil {
-		return value
-	}
-	value.ServerVersion = message.GetServerVersion()
-	value.APIVersion = message.GetApiVersion()
-	value.PayloadBytesMax = message.GetPayloadBytesMax()
-	value.Features = message.GetFeatures()
-	return value
-}
-
-func decodePreviewRetryResult(message *corvov1.PreviewRetryResponse) (value PreviewRetryResult) {
-	if message == nil {
-		return value
-	}
-	value.RepeatedSteps = convert.MapList(message.GetRepeatedSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
-	value.KeptSteps = convert.MapList(message.GetKeptSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
-	return value
-}
-
-func decodePreviewedStep(message *corvov1.PreviewedStep) (value PreviewedStep) {
-	if message == nil {
-		return value
-	}
-	value.Name = message.GetName()
-	value.Kind = corvo.StepKind(convert.EnumWord("STEP_KIND_", message.GetKind()))
-	value.State = corvo.StepState(convert.EnumWord("STEP_STATE_", message.GetState()))
-	value.NewKey = message.GetNewKey()
-	return value
 }
 
 func decodeExplanation(message *corvov1.ExplainJobResponse) (value Explanation) {
@@ -4850,6 +4799,17 @@ func decodeAuditMetadata(message *corvov1.AuditMetadata) (value AuditMetadata) {
 	}
 	value.Duration = time.Duration(message.GetDurationMs()) * time.Millisecond
 	value.Query = message.GetQuery()
+	return value
+}
+
+func decodeServerInfo(message *corvov1.GetServerInfoResponse) (value ServerInfo) {
+	if message == nil {
+		return value
+	}
+	value.ServerVersion = message.GetServerVersion()
+	value.APIVersion = message.GetApiVersion()
+	value.PayloadBytesMax = message.GetPayloadBytesMax()
+	value.Features = message.GetFeatures()
 	return value
 }
 
@@ -5491,6 +5451,26 @@ func decodeDemand(message *corvov1.GetDemandResponse) (value Demand) {
 	value.Active = message.GetActive()
 	value.Runnable = message.GetRunnable()
 	value.Demand = message.GetDemand()
+	return value
+}
+
+func decodePreviewRetryResult(message *corvov1.PreviewRetryResponse) (value PreviewRetryResult) {
+	if message == nil {
+		return value
+	}
+	value.RepeatedSteps = convert.MapList(message.GetRepeatedSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
+	value.KeptSteps = convert.MapList(message.GetKeptSteps(), func(item *corvov1.PreviewedStep) PreviewedStep { return decodePreviewedStep(item) })
+	return value
+}
+
+func decodePreviewedStep(message *corvov1.PreviewedStep) (value PreviewedStep) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.Kind = corvo.StepKind(convert.EnumWord("STEP_KIND_", message.GetKind()))
+	value.State = corvo.StepState(convert.EnumWord("STEP_STATE_", message.GetState()))
+	value.NewKey = message.GetNewKey()
 	return value
 }
 

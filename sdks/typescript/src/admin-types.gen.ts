@@ -63,7 +63,6 @@ export type {
   LimitOverride,
   ListBatchesOptions,
   ListBulkItemsOptions,
-  ListChainsOptions,
   ListErrorGroupsOptions,
   ListEventsOptions,
   ListGroupsOptions,

@@ -28,9 +28,9 @@ import type { CallOptions, ChangeOptions } from "./client-options.js";
 import { type JobRef, jobRefText } from "./job-ref.js";
 import { jsonText } from "./json.js";
 import { callOptionNames, changeOptionNames, checkOptions } from "./option-names.js";
-import type { Page, CancelStatus, Priority, BulkAction, ServerInfo, PreviewRetryResult, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatches, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, PreviewRetryOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
+import type { Page, CancelStatus, Priority, BulkAction, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, ServerInfo, JobFilter, JobCounts, TextMatches, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, EventPage, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, Demand, PreviewRetryResult, WebhookInfo, SavedWebhook, WebhookDelivery, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "./types.gen.js";
 import type { Caller } from "./connection.js";
-import { decodeServerInfo, decodePreviewRetryResult, decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatches, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
+import { decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, decodeServerInfo, encodeJobFilter, decodeJobCounts, decodeTextMatches, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeEventPage, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeJobToken, decodeScheduleInfo, decodeScheduleRun, decodeQueueGroups, decodeDemand, decodePreviewRetryResult, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "./converters.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -709,28 +709,6 @@ export class BatchesBase {
     return decodeChainInfo(response.chain ?? create(batchPb.ChainInfoSchema));
   }
 
-  /** Iterates over chains, newest first. */
-  async *chains(options: ListChainsOptions = {}): AsyncGenerator<ChainInfo, void, undefined> {
-    let { cursor } = options;
-    do {
-      const page = await this.chainsPage({ ...options, cursor });
-      yield* page.items;
-      cursor = page.cursor;
-    } while (cursor !== "");
-  }
-
-  /** Returns one page of `chains` with a cursor, so that you can load the next page later. */
-  async chainsPage(options: ListChainsOptions = {}): Promise<Page<ChainInfo>> {
-    checkOptions("batches.chains", options, { ...callOptionNames, state: true, pageSize: true, cursor: true });
-    const request = {
-      state: options.state,
-      limit: convert.checkedLimit("pageSize", options.pageSize ?? 200, 1000),
-      cursor: options.cursor,
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(batchPb.BatchService).listChains(request, call));
-    return { items: response.chains.map((item) => decodeChainInfo(item)), cursor: response.cursor };
-  }
-
   /**
    * Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND`
    * if the job does not exist.
@@ -1256,56 +1234,6 @@ export class ClientBase extends WorkCalls {
   /** Manages webhooks, which send events to other systems. */
   readonly webhooks = new Webhooks(this.caller);
 
-  /** Returns the server's version and limits. You do not need credentials to call this method. */
-  async serverInfo(options: CallOptions = {}): Promise<ServerInfo> {
-    checkOptions("serverInfo", options, { ...callOptionNames });
-    const request = {
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(workerPb.WorkerService).getServerInfo(request, call));
-    return decodeServerInfo(response);
-  }
-
-  /**
-   * Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
-   * changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
-   * For a job that has not finished, the response is empty.
-   *
-   * @param jobId The ID of the job. You can also identify the job by its key.
-   */
-  async previewRetry(jobId: JobRef, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
-    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
-    const request = {
-      jobId: jobRefText(jobId),
-      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
-      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
-      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
-      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
-    return decodePreviewRetryResult(response);
-  }
-
-  /**
-   * Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
-   * record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has
-   * finished.
-   *
-   * @param jobId The ID of the job. You can also identify the job by its key.
-   *
-   * @param name The name of the signals to delete.
-   *
-   * @returns The number of signals that were deleted.
-   */
-  async deleteSignals(jobId: JobRef, name: string, options: ChangeOptions = {}): Promise<number> {
-    checkOptions("deleteSignals", options, { ...changeOptionNames });
-    const request = {
-      jobId: jobRefText(jobId),
-      name: convert.checkedType("name", name, "string"),
-    };
-    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(stepPb.StepService).deleteSignals({ ...request, requestId }, call));
-    return response.deleted;
-  }
-
   /**
    * Returns every reason why a job is not running, along with its position in the queue and its estimated start
    * time. If the job is running or has finished, the response says so.
@@ -1658,6 +1586,15 @@ export class ClientBase extends WorkCalls {
     await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).resumeWorker({ ...request, requestId }, call));
   }
 
+  /** Returns the server's version and limits. You do not need credentials to call this method. */
+  async serverInfo(options: CallOptions = {}): Promise<ServerInfo> {
+    checkOptions("serverInfo", options, { ...callOptionNames });
+    const request = {
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(workerPb.WorkerService).getServerInfo(request, call));
+    return decodeServerInfo(response);
+  }
+
   /**
    * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back,
    * and a scheduled or retrying job skips its delay. Use `ifState` to say which state you expect. The request
@@ -1945,6 +1882,47 @@ export class ClientBase extends WorkCalls {
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(schedulingPb.SchedulingService).getDemand(request, call));
     return decodeDemand(response);
+  }
+
+  /**
+   * Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
+   * changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
+   * For a job that has not finished, the response is empty.
+   *
+   * @param jobId The ID of the job. You can also identify the job by its key.
+   */
+  async previewRetry(jobId: JobRef, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
+    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
+    const request = {
+      jobId: jobRefText(jobId),
+      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
+      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
+      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
+    return decodePreviewRetryResult(response);
+  }
+
+  /**
+   * Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
+   * record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has
+   * finished.
+   *
+   * @param jobId The ID of the job. You can also identify the job by its key.
+   *
+   * @param name The name of the signals to delete.
+   *
+   * @returns The number of signals that were deleted.
+   */
+  async deleteSignals(jobId: JobRef, name: string, options: ChangeOptions = {}): Promise<number> {
+    checkOptions("deleteSignals", options, { ...changeOptionNames });
+    const request = {
+      jobId: jobRefText(jobId),
+      name: convert.checkedType("name", name, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(stepPb.StepService).deleteSignals({ ...request, requestId }, call));
+    return response.deleted;
   }
 
   /**

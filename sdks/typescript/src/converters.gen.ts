@@ -27,32 +27,7 @@ import * as convert from "./conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "./option-names.js";
-import type { StepKind, StepState, WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, JobBackoff, EventType, OnExceed, BulkAction, ServerInfo, PreviewRetryResult, PreviewedStep, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, WebhookInfo, SavedWebhook, WebhookDelivery, Artifact, JobBatch, BatchCounts, Restored, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
-
-export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
-  return {
-    serverVersion: message.serverVersion,
-    apiVersion: message.apiVersion,
-    payloadBytesMax: Number(message.payloadBytesMax),
-    features: message.features.map((item) => item),
-  };
-}
-
-export function decodePreviewRetryResult(message: stepPb.PreviewRetryResponse): PreviewRetryResult {
-  return {
-    repeatedSteps: message.repeatedSteps.map((item) => decodePreviewedStep(item)),
-    keptSteps: message.keptSteps.map((item) => decodePreviewedStep(item)),
-  };
-}
-
-export function decodePreviewedStep(message: stepPb.PreviewedStep): PreviewedStep {
-  return {
-    name: message.name,
-    kind: convert.enumWord(stepPb.StepKindSchema, message.kind) as StepKind,
-    state: convert.enumWord(stepPb.StepStateSchema, message.state) as StepState,
-    newKey: message.newKey,
-  };
-}
+import type { WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobBatch, BatchCounts, JobInfo, JobError, FoundJobs, BulkResult } from "./types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -539,6 +514,15 @@ export function decodeAuditMetadata(message: authPb.AuditMetadata): AuditMetadat
   return {
     durationMs: Number(message.durationMs),
     query: message.query,
+  };
+}
+
+export function decodeServerInfo(message: workerPb.GetServerInfoResponse): ServerInfo {
+  return {
+    serverVersion: message.serverVersion,
+    apiVersion: message.apiVersion,
+    payloadBytesMax: Number(message.payloadBytesMax),
+    features: message.features.map((item) => item),
   };
 }
 
@@ -1147,6 +1131,22 @@ export function decodeDemand(message: schedulingPb.GetDemandResponse): Demand {
   };
 }
 
+export function decodePreviewRetryResult(message: stepPb.PreviewRetryResponse): PreviewRetryResult {
+  return {
+    repeatedSteps: message.repeatedSteps.map((item) => decodePreviewedStep(item)),
+    keptSteps: message.keptSteps.map((item) => decodePreviewedStep(item)),
+  };
+}
+
+export function decodePreviewedStep(message: stepPb.PreviewedStep): PreviewedStep {
+  return {
+    name: message.name,
+    kind: convert.enumWord(stepPb.StepKindSchema, message.kind) as StepKind,
+    state: convert.enumWord(stepPb.StepStateSchema, message.state) as StepState,
+    newKey: message.newKey,
+  };
+}
+
 export function decodeWebhookInfo(message: webhookPb.Webhook): WebhookInfo {
   return {
     id: message.id,
@@ -1191,6 +1191,17 @@ export function decodeWebhookDelivery(message: webhookPb.WebhookDelivery): Webho
   };
 }
 
+export function decodeRestored(message: adminPb.RestoreResponse): Restored {
+  return {
+    contentDigest: message.contentDigest,
+    liveJobs: Number(message.liveJobs),
+    finishedJobs: Number(message.finishedJobs),
+    queues: Number(message.queues),
+    clusterId: message.clusterId,
+    warnings: message.warnings.map((item) => item),
+  };
+}
+
 export function decodeArtifact(message: workerPb.JobArtifact): Artifact {
   return {
     name: message.name,
@@ -1212,17 +1223,6 @@ export function decodeBatchCounts(message: workerPb.BatchCounts): BatchCounts {
     failed: message.failed,
     cancelled: message.cancelled,
     deleted: message.deleted,
-  };
-}
-
-export function decodeRestored(message: adminPb.RestoreResponse): Restored {
-  return {
-    contentDigest: message.contentDigest,
-    liveJobs: Number(message.liveJobs),
-    finishedJobs: Number(message.finishedJobs),
-    queues: Number(message.queues),
-    clusterId: message.clusterId,
-    warnings: message.warnings.map((item) => item),
   };
 }
 
@@ -1348,8 +1348,6 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     scheduleId: "",
     scheduleSlotMs: 0n,
     importedHold: "",
-    importedLineage: convert.noBytes,
-    importedWorkflow: convert.noBytes,
     callbackOf: undefined,
     idempotencyFixed: false,
     validateOnly: false,
@@ -1368,7 +1366,6 @@ export function emptyEnqueueRequest(): workerPb.EnqueueRequest {
     idempotencyKey: "",
     callbackUrl: "",
     creator: "",
-    ending: undefined,
     ignoreMissingDependencies: false,
     flow: undefined,
     timeLimitMs: 0n,

@@ -2,12 +2,6 @@
 
 import type { CallOptions, ChangeOptions } from "./client-options.js";
 
-/** What a step does. */
-export type StepKind = "run" | "wait" | "call" | "question" | "rollback";
-
-/** The state of a step. */
-export type StepState = "open" | "completed" | "failed" | "cancelled";
-
 /**
  * A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain
  * the details.
@@ -40,6 +34,12 @@ export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
  * than a minute late, not counting jitter.
  */
 export type CatchUp = "last" | "none" | "all";
+
+/** What a step does. */
+export type StepKind = "run" | "wait" | "call" | "question" | "rollback";
+
+/** The state of a step. */
+export type StepState = "open" | "completed" | "failed" | "cancelled";
 
 /**
  * How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
@@ -81,49 +81,6 @@ export type OnExceed = "hold" | "reject" | "alert_only";
  * selected it. They never answer a step's question or grant a budget reservation.
  */
 export type BulkAction = "retry" | "delete" | "cancel" | "move" | "requeue" | "change_priority" | "hold" | "approve" | "reject";
-
-/** A server's version and limits. */
-export interface ServerInfo {
-  /** The server's version, for example `0.5.0`. */
-  serverVersion: string;
-  /** The version of the API that the server implements. */
-  apiVersion: string;
-  /**
-   * The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0, only the 16 MiB
-   * limit on requests applies.
-   */
-  payloadBytesMax: number;
-  /**
-   * The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. If an older
-   * server does not list a feature, it ignores that feature's options.
-   */
-  features: string[];
-}
-
-/** The result of `previewRetry`. Both lists are in the order in which the steps were created. */
-export interface PreviewRetryResult {
-  /** The steps that run again or continue when the handler reaches them. */
-  repeatedSteps: PreviewedStep[];
-  /** The steps that the retry does not run again. The handler gets their recorded result or error instead. */
-  keptSteps: PreviewedStep[];
-}
-
-/** What a retry does with one step. */
-export interface PreviewedStep {
-  /** The step's name. */
-  name: string;
-  /** What the step does. */
-  kind: StepKind;
-  /** The step's state before the retry. */
-  state: StepState;
-  /**
-   * True if the step's function gets a new idempotency key, so that other services perform its action a second
-   * time. The retry gives a new key to a completed function that runs again. It can also give one to a failed or
-   * cancelled function, if the handler went on to further steps afterwards. For a step that started a child job,
-   * this field is true if the retry starts a new child, and false if the same child resumes.
-   */
-  newKey: boolean;
-}
 
 /** Why a job is not running, and when it is likely to start. */
 export interface Explanation {
@@ -1101,6 +1058,24 @@ export interface AuditMetadata {
   durationMs: number;
   /** The query string of the request's URL. */
   query: string;
+}
+
+/** A server's version and limits. */
+export interface ServerInfo {
+  /** The server's version, for example `0.5.0`. */
+  serverVersion: string;
+  /** The version of the API that the server implements. */
+  apiVersion: string;
+  /**
+   * The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If it is 0, only the 16 MiB
+   * limit on requests applies.
+   */
+  payloadBytesMax: number;
+  /**
+   * The optional features that the server supports, such as `flow`, `time_limit` and `watch_leases`. If an older
+   * server does not list a feature, it ignores that feature's options.
+   */
+  features: string[];
 }
 
 /**
@@ -2297,6 +2272,31 @@ export interface Demand {
   demand: number;
 }
 
+/** The result of `previewRetry`. Both lists are in the order in which the steps were created. */
+export interface PreviewRetryResult {
+  /** The steps that run again or continue when the handler reaches them. */
+  repeatedSteps: PreviewedStep[];
+  /** The steps that the retry does not run again. The handler gets their recorded result or error instead. */
+  keptSteps: PreviewedStep[];
+}
+
+/** What a retry does with one step. */
+export interface PreviewedStep {
+  /** The step's name. */
+  name: string;
+  /** What the step does. */
+  kind: StepKind;
+  /** The step's state before the retry. */
+  state: StepState;
+  /**
+   * True if the step's function gets a new idempotency key, so that other services perform its action a second
+   * time. The retry gives a new key to a completed function that runs again. It can also give one to a failed or
+   * cancelled function, if the handler went on to further steps afterwards. For a step that started a child job,
+   * this field is true if the retry starts a new child, and false if the same child resumes.
+   */
+  newKey: boolean;
+}
+
 /** A webhook with its settings and delivery statistics. */
 export interface WebhookInfo {
   /** The webhook's ID. It starts with `wh_`, unless you chose the ID yourself. */
@@ -2389,6 +2389,25 @@ export interface WebhookDelivery {
   deadAt: Date | undefined;
 }
 
+/** A summary of the backup that was restored. */
+export interface Restored {
+  /** A hash of the restored data. It equals the hash that the original node had when it created the backup. */
+  contentDigest: string;
+  /** The number of unfinished jobs in the backup. */
+  liveJobs: number;
+  /** The number of completed, dead and cancelled jobs in the backup. */
+  finishedJobs: number;
+  /** The number of queues in the backup. */
+  queues: number;
+  /** The ID of the cluster that created the backup. */
+  clusterId: string;
+  /**
+   * Warnings about API keys that the restore makes valid, such as keys that were revoked after the backup was
+   * created.
+   */
+  warnings: string[];
+}
+
 /** A link to a file that a job produced. */
 export interface Artifact {
   /** The file's name, as chosen by the worker. */
@@ -2420,25 +2439,6 @@ export interface BatchCounts {
   cancelled: number;
   /** The number of jobs that were deleted before they finished. */
   deleted: number;
-}
-
-/** A summary of the backup that was restored. */
-export interface Restored {
-  /** A hash of the restored data. It equals the hash that the original node had when it created the backup. */
-  contentDigest: string;
-  /** The number of unfinished jobs in the backup. */
-  liveJobs: number;
-  /** The number of completed, dead and cancelled jobs in the backup. */
-  finishedJobs: number;
-  /** The number of queues in the backup. */
-  queues: number;
-  /** The ID of the cluster that created the backup. */
-  clusterId: string;
-  /**
-   * Warnings about API keys that the restore makes valid, such as keys that were revoked after the backup was
-   * created.
-   */
-  warnings: string[];
 }
 
 /** A job with all its details. */
@@ -2649,18 +2649,6 @@ export interface Page<Item> {
   items: Item[];
   /** Pass this value as `cursor` to get the next page. It is empty on the last page. */
   cursor: string;
-}
-
-/** The options of `client.previewRetry`. */
-export interface PreviewRetryOptions extends CallOptions {
-  /** Previews a retry from this step. */
-  fromStep?: string;
-  /** Previews a retry from the beginning. */
-  fromStart?: boolean;
-  /** Previews a retry that keeps the results of all steps except the one in `fromStep`. */
-  keepSteps?: boolean;
-  /** Previews a retry that goes ahead although some of the job's work may not have been undone. */
-  force?: boolean;
 }
 
 /** The options of `client.waitingSteps`. */
@@ -2892,6 +2880,18 @@ export interface DemandOptions extends CallOptions {
    * count, while jobs without limits or a group are not capped. The default is 1,000, and the maximum is 10,000.
    */
   max?: number;
+}
+
+/** The options of `client.previewRetry`. */
+export interface PreviewRetryOptions extends CallOptions {
+  /** Previews a retry from this step. */
+  fromStep?: string;
+  /** Previews a retry from the beginning. */
+  fromStart?: boolean;
+  /** Previews a retry that keeps the results of all steps except the one in `fromStep`. */
+  keepSteps?: boolean;
+  /** Previews a retry that goes ahead although some of the job's work may not have been undone. */
+  force?: boolean;
 }
 
 /** The options of `client.setRetention`. */
@@ -3127,16 +3127,6 @@ export interface SetErrorGroupOptions extends ChangeOptions {
 export interface ListBatchesOptions extends CallOptions {
   /** Returns only batches in this state. By default you get all batches. */
   state?: "open" | "running" | "completed";
-  /** How many items each request loads. The default is 200. */
-  pageSize?: number;
-  /** The `cursor` of an earlier page, to continue after that page. By default the list starts at its beginning. */
-  cursor?: string;
-}
-
-/** The options of `client.batches.chains`. */
-export interface ListChainsOptions extends CallOptions {
-  /** Returns only chains in this state. By default you get all chains. */
-  state?: "running" | "completed" | "exited" | "failed" | "cancelled";
   /** How many items each request loads. The default is 200. */
   pageSize?: number;
   /** The `cursor` of an earlier page, to continue after that page. By default the list starts at its beginning. */

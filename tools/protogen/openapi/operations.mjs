@@ -76,6 +76,13 @@ export const operations = {
           schema: { type: "string", minLength: 1, pattern: `^${state}(?:,${state})*$` },
           example: "pending,active,retrying,scheduled",
         },
+        {
+          name: "skip_workflows",
+          in: "query",
+          description:
+            "For a JSON export, skips the jobs that have steps, signals, a parent step or an unmet dependency, instead of failing.",
+          schema: { type: "boolean" },
+        },
       ],
       requestBody: {
         required: true,

@@ -37,13 +37,6 @@ const ofSchedule = {
   scheduled_at: { type: "null" },
   ...withoutRequestId,
 };
-/** A job that has already finished cannot have the options that only apply to a job that will run. */
-const ended = {
-  ...dependent,
-  ...Object.fromEntries(["agent", "chain", "scheduled_at"].map((name) => [name, { type: "null" }])),
-  ...every("batch_id unique_key", { enum: ["", null] }),
-  ...undelayed,
-};
 const eachJob = (properties) => ({ properties: { jobs: { items: { properties } } } });
 
 const noText = { enum: ["", null] };
@@ -60,12 +53,11 @@ const neverMerged = { flow: { not: flowWithMode(...mergingModes) } };
 /** A request that may be merged into another job cannot have the options that need a job of their own. */
 const mergeable = {
   ...dependent,
-  ...every("agent chain scheduled_at ending", { type: "null" }),
+  ...every("agent chain scheduled_at", { type: "null" }),
   ...every("batch_id unique_key callback_url creator", { enum: ["", null] }),
 };
 const sequenceModes = [
   whenMode(mergingModes, { properties: mergeable }),
-  whenMode(["cancel"], { properties: { ending: { type: "null" } } }),
   whenMode(["collect"], { properties: { payload: { type: "array" } }, required: ["payload"] }),
 ];
 const withoutRate = { properties: every("period_ms burst", zero) };
@@ -130,15 +122,11 @@ const ofChild = {
   ...dependent,
   ...neverMerged,
   ...every("unique_key idempotency_key request_id chain_id batch_id parent_id", noText),
-  ...every("chain chain_step chain_config ending", { type: "null" }),
+  ...every("chain chain_step chain_config", { type: "null" }),
 };
 
 export const relations = {
-  EnqueueRequest: [
-    whenGiven("ending", { properties: ended }),
-    whenGiven("scheduled_at", { properties: undelayed }),
-    ...sequenceModes,
-  ],
+  EnqueueRequest: [whenGiven("scheduled_at", { properties: undelayed }), ...sequenceModes],
   JobOptions: [{ properties: neverMerged }],
   Sequence: [
     { anyOf: [hasMode("replace"), { properties: { max_delay_ms: zero } }] },
@@ -159,7 +147,6 @@ export const relations = {
   WatchRequest: [{ properties: { events: { properties: every("queues job_ids types", { maxItems: 100 }) } } }],
   SetRetentionRequest: [oneOf(every("completed_ms dead_ms cancelled_ms max_bytes", { not: { type: "null" } }))],
   DeleteApiKeyRequest: [implies(given("by_name"), { properties: { key_hash: { pattern: "^[0-9a-f]{64}$" } } })],
-  JobEnding: [whenGiven("result", { properties: { state: { const: "completed" } } })],
   SetBudgetRequest: [
     { anyOf: [{ properties: { scope: { const: "global" } } }, given("target")] },
     when("remove_daily_usd", true, { properties: { daily_usd: { type: "null" } } }),

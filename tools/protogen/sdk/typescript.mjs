@@ -205,7 +205,6 @@ function emptyMessage(message) {
   const zero = (field) => {
     if (field.fieldKind === "message" || field.proto.proto3Optional) return "undefined";
     const value = create(message)[field.localName];
-    if (value instanceof Uint8Array) return "convert.noBytes";
     return typeof value === "bigint" ? "0n" : JSON.stringify(value);
   };
   return [

@@ -377,6 +377,9 @@ type ImportJobsRequest struct {
 	// scheduled jobs keep their run times. If you omit this field, every job is enqueued to run immediately, including
 	// jobs that had already finished.
 	State []string `protobuf:"bytes,3,rep,name=state,proto3" json:"state,omitempty"`
+	// Skips the jobs that have steps, signals, a parent step or an unmet dependency, instead of failing. Only a full
+	// backup can move such jobs.
+	SkipWorkflows bool `protobuf:"varint,4,opt,name=skip_workflows,json=skipWorkflows,proto3" json:"skip_workflows,omitempty"`
 	// Checks the jobs without importing them.
 	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -434,6 +437,13 @@ func (x *ImportJobsRequest) GetState() []string {
 	return nil
 }
 
+func (x *ImportJobsRequest) GetSkipWorkflows() bool {
+	if x != nil {
+		return x.SkipWorkflows
+	}
+	return false
+}
+
 func (x *ImportJobsRequest) GetValidateOnly() bool {
 	if x != nil {
 		return x.ValidateOnly
@@ -452,9 +462,11 @@ type ImportJobsResponse struct {
 	SkippedJobs uint64 `protobuf:"varint,3,opt,name=skipped_jobs,json=skippedJobs,proto3" json:"skipped_jobs,omitempty"`
 	// Warnings about data that could not be imported unchanged. Each warning describes one kind of problem, with a count
 	// and the first example.
-	Warnings      []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Warnings []string `protobuf:"bytes,4,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The number of jobs that were skipped because of `skip_workflows`.
+	SkippedWorkflowJobs uint64 `protobuf:"varint,5,opt,name=skipped_workflow_jobs,json=skippedWorkflowJobs,proto3" json:"skipped_workflow_jobs,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ImportJobsResponse) Reset() {
@@ -513,6 +525,13 @@ func (x *ImportJobsResponse) GetWarnings() []string {
 		return x.Warnings
 	}
 	return nil
+}
+
+func (x *ImportJobsResponse) GetSkippedWorkflowJobs() uint64 {
+	if x != nil {
+		return x.SkippedWorkflowJobs
+	}
+	return 0
 }
 
 // The parameters of `PurgeJobs`.
@@ -766,17 +785,19 @@ const file_corvo_v1_admin_proto_rawDesc = "" +
 	"\x11ExportJobsRequest\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\"(\n" +
 	"\x12ExportJobsResponse\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"\x81\x01\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"\xa8\x01\n" +
 	"\x11ImportJobsRequest\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12\x14\n" +
-	"\x05state\x18\x03 \x03(\tR\x05state\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\x96\x01\n" +
+	"\x05state\x18\x03 \x03(\tR\x05state\x12%\n" +
+	"\x0eskip_workflows\x18\x04 \x01(\bR\rskipWorkflows\x12$\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"\xca\x01\n" +
 	"\x12ImportJobsResponse\x12#\n" +
 	"\rrestored_jobs\x18\x01 \x01(\x04R\frestoredJobs\x12\x1c\n" +
 	"\tnamespace\x18\x02 \x01(\tR\tnamespace\x12!\n" +
 	"\fskipped_jobs\x18\x03 \x01(\x04R\vskippedJobs\x12\x1a\n" +
-	"\bwarnings\x18\x04 \x03(\tR\bwarnings\"_\n" +
+	"\bwarnings\x18\x04 \x03(\tR\bwarnings\x122\n" +
+	"\x15skipped_workflow_jobs\x18\x05 \x01(\x04R\x13skippedWorkflowJobs\"_\n" +
 	"\x10PurgeJobsRequest\x12%\n" +
 	"\n" +
 	"older_than\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\tolderThan\x12$\n" +

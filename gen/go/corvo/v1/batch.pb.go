@@ -1040,145 +1040,6 @@ func (x *ChainStepInfo) GetJobId() string {
 	return ""
 }
 
-// The parameters of `ListChains`.
-type ListChainsRequest struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The maximum number of results per page, from 1 to 1,000. The default is 50.
-	Limit int32 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"`
-	// The `cursor` from the previous response, to get the next page. Omit it to get the first page.
-	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Returns only chains in this state. By default you get all chains.
-	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
-	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
-	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
-	// with `BEHIND`.
-	MinIndex      uint64 `protobuf:"varint,191,opt,name=min_index,json=minIndex,proto3" json:"min_index,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListChainsRequest) Reset() {
-	*x = ListChainsRequest{}
-	mi := &file_corvo_v1_batch_proto_msgTypes[14]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListChainsRequest) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListChainsRequest) ProtoMessage() {}
-
-func (x *ListChainsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_batch_proto_msgTypes[14]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListChainsRequest.ProtoReflect.Descriptor instead.
-func (*ListChainsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{14}
-}
-
-func (x *ListChainsRequest) GetLimit() int32 {
-	if x != nil {
-		return x.Limit
-	}
-	return 0
-}
-
-func (x *ListChainsRequest) GetCursor() string {
-	if x != nil {
-		return x.Cursor
-	}
-	return ""
-}
-
-func (x *ListChainsRequest) GetState() string {
-	if x != nil {
-		return x.State
-	}
-	return ""
-}
-
-func (x *ListChainsRequest) GetMinIndex() uint64 {
-	if x != nil {
-		return x.MinIndex
-	}
-	return 0
-}
-
-// The result of `ListChains`.
-type ListChainsResponse struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The chains, newest first. A page can be short or even empty, so keep requesting pages until `cursor` is empty.
-	Chains []*ChainInfo `protobuf:"bytes,1,rep,name=chains,proto3" json:"chains,omitempty"`
-	// Pass this value as `cursor` to get the next page. It is empty on the last page.
-	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// The position in the replicated log that this response reflects.
-	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ListChainsResponse) Reset() {
-	*x = ListChainsResponse{}
-	mi := &file_corvo_v1_batch_proto_msgTypes[15]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ListChainsResponse) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ListChainsResponse) ProtoMessage() {}
-
-func (x *ListChainsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_batch_proto_msgTypes[15]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ListChainsResponse.ProtoReflect.Descriptor instead.
-func (*ListChainsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{15}
-}
-
-func (x *ListChainsResponse) GetChains() []*ChainInfo {
-	if x != nil {
-		return x.Chains
-	}
-	return nil
-}
-
-func (x *ListChainsResponse) GetCursor() string {
-	if x != nil {
-		return x.Cursor
-	}
-	return ""
-}
-
-func (x *ListChainsResponse) GetLogIndex() uint64 {
-	if x != nil {
-		return x.LogIndex
-	}
-	return 0
-}
-
 // The parameters of `GetDependencies`.
 type GetDependenciesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1195,7 +1056,7 @@ type GetDependenciesRequest struct {
 
 func (x *GetDependenciesRequest) Reset() {
 	*x = GetDependenciesRequest{}
-	mi := &file_corvo_v1_batch_proto_msgTypes[16]
+	mi := &file_corvo_v1_batch_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1207,7 +1068,7 @@ func (x *GetDependenciesRequest) String() string {
 func (*GetDependenciesRequest) ProtoMessage() {}
 
 func (x *GetDependenciesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_batch_proto_msgTypes[16]
+	mi := &file_corvo_v1_batch_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1220,7 +1081,7 @@ func (x *GetDependenciesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDependenciesRequest.ProtoReflect.Descriptor instead.
 func (*GetDependenciesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *GetDependenciesRequest) GetJobId() string {
@@ -1254,7 +1115,7 @@ type GetDependenciesResponse struct {
 
 func (x *GetDependenciesResponse) Reset() {
 	*x = GetDependenciesResponse{}
-	mi := &file_corvo_v1_batch_proto_msgTypes[17]
+	mi := &file_corvo_v1_batch_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1266,7 +1127,7 @@ func (x *GetDependenciesResponse) String() string {
 func (*GetDependenciesResponse) ProtoMessage() {}
 
 func (x *GetDependenciesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_batch_proto_msgTypes[17]
+	mi := &file_corvo_v1_batch_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1279,7 +1140,7 @@ func (x *GetDependenciesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetDependenciesResponse.ProtoReflect.Descriptor instead.
 func (*GetDependenciesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *GetDependenciesResponse) GetDependsOn() []*JobDependency {
@@ -1330,7 +1191,7 @@ type GetChildrenRequest struct {
 
 func (x *GetChildrenRequest) Reset() {
 	*x = GetChildrenRequest{}
-	mi := &file_corvo_v1_batch_proto_msgTypes[18]
+	mi := &file_corvo_v1_batch_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1342,7 +1203,7 @@ func (x *GetChildrenRequest) String() string {
 func (*GetChildrenRequest) ProtoMessage() {}
 
 func (x *GetChildrenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_batch_proto_msgTypes[18]
+	mi := &file_corvo_v1_batch_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1355,7 +1216,7 @@ func (x *GetChildrenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChildrenRequest.ProtoReflect.Descriptor instead.
 func (*GetChildrenRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *GetChildrenRequest) GetJobId() string {
@@ -1415,7 +1276,7 @@ type GetChildrenResponse struct {
 
 func (x *GetChildrenResponse) Reset() {
 	*x = GetChildrenResponse{}
-	mi := &file_corvo_v1_batch_proto_msgTypes[19]
+	mi := &file_corvo_v1_batch_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1427,7 +1288,7 @@ func (x *GetChildrenResponse) String() string {
 func (*GetChildrenResponse) ProtoMessage() {}
 
 func (x *GetChildrenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_batch_proto_msgTypes[19]
+	mi := &file_corvo_v1_batch_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1440,7 +1301,7 @@ func (x *GetChildrenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetChildrenResponse.ProtoReflect.Descriptor instead.
 func (*GetChildrenResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_batch_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *GetChildrenResponse) GetTotal() int64 {
@@ -1584,16 +1445,7 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\bended_at\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\aendedAt\"N\n" +
 	"\rChainStepInfo\x12\x1e\n" +
 	"\x05queue\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x05queue\x12\x1d\n" +
-	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\x05jobId\"\xbd\x02\n" +
-	"\x11ListChainsRequest\x12\x14\n" +
-	"\x05limit\x18\x01 \x01(\x05R\x05limit\x12\xa3\x01\n" +
-	"\x06cursor\x18\x02 \x01(\tB\x8a\x01\x8a\xb5\x18\x85\x01\x92\x01![0-9]{1,15}([.][0-9]{1,15}){0,15}\xaa\x01^Invalid cursor %: pass the value from the previous response, or omit it to get the first page.R\x06cursor\x12N\n" +
-	"\x05state\x18\x03 \x01(\tB8\x8a\xb5\x184\x8a\x01\arunning\x8a\x01\tcompleted\x8a\x01\x06exited\x8a\x01\x06failed\x8a\x01\tcancelledR\x05state\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\x87\x01\n" +
-	"\x12ListChainsResponse\x123\n" +
-	"\x06chains\x18\x01 \x03(\v2\x13.corvo.v1.ChainInfoB\x06\x8a\xb5\x18\x02\x18\x01R\x06chains\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"X\n" +
+	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\x05jobId\"X\n" +
 	"\x16GetDependenciesRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\x03\xf0\x02\x01R\x05jobId\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xcb\x01\n" +
@@ -1619,7 +1471,7 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\adeleted\x18\x06 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\x120\n" +
 	"\x04jobs\x18\b \x03(\v2\x14.corvo.v1.JobSummaryB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\x16\n" +
 	"\x06cursor\x18\t \x01(\tR\x06cursor\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndexJ\x04\b\a\x10\b2\x9e\t\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndexJ\x04\b\a\x10\b2\x8b\b\n" +
 	"\fBatchService\x12\x9d\x01\n" +
 	"\vCreateBatch\x12\x1c.corvo.v1.CreateBatchRequest\x1a\x1d.corvo.v1.CreateBatchResponse\"Q\x92\xb5\x18\x17\b\xc9\x012\x10VALIDATION_ERROR@\x01\xa2\xb5\x18\x12\n" +
 	"\x05batch\x12\x05write\x18\x05 \x02\xaa\xb5\x18\x04\b\x19\x18\x01\x82\xd3\xe4\x93\x02\x12:\x01*\"\r/api/v1/batch\x12\x8a\x01\n" +
@@ -1630,10 +1482,7 @@ const file_corvo_v1_batch_proto_rawDesc = "" +
 	"\vListBatches\x12\x1c.corvo.v1.ListBatchesRequest\x1a\x1d.corvo.v1.ListBatchesResponse\"I\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x15\n" +
 	"\abatches\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x11\x12\x0f/api/v1/batches\x90\x02\x01\x12\x84\x01\n" +
 	"\bGetChain\x12\x19.corvo.v1.GetChainRequest\x1a\x1a.corvo.v1.GetChainResponse\"A\xa2\xb5\x18\x12\n" +
-	"\x06chains\x12\x04read\x18\x04 \x04\x82\xd3\xe4\x93\x02\"b\x05chain\x12\x19/api/v1/chains/{chain_id}\x90\x02\x01\x12\x90\x01\n" +
-	"\n" +
-	"ListChains\x12\x1b.corvo.v1.ListChainsRequest\x1a\x1c.corvo.v1.ListChainsResponse\"G\x92\xb5\x18\x122\x10VALIDATION_ERROR\xa2\xb5\x18\x14\n" +
-	"\x06chains\x12\x04read\x18\x03 \x04@\x01\x82\xd3\xe4\x93\x02\x10\x12\x0e/api/v1/chains\x90\x02\x01\x12\x99\x01\n" +
+	"\x06chains\x12\x04read\x18\x04 \x04\x82\xd3\xe4\x93\x02\"b\x05chain\x12\x19/api/v1/chains/{chain_id}\x90\x02\x01\x12\x99\x01\n" +
 	"\x0fGetDependencies\x12 .corvo.v1.GetDependenciesRequest\x1a!.corvo.v1.GetDependenciesResponse\"A\xa2\xb5\x18\x10\n" +
 	"\x04jobs\x12\x04read\x18\x04 \x03\x82\xd3\xe4\x93\x02$\x12\"/api/v1/jobs/{job_id}/dependencies\x90\x02\x01\x12\x89\x01\n" +
 	"\vGetChildren\x12\x1c.corvo.v1.GetChildrenRequest\x1a\x1d.corvo.v1.GetChildrenResponse\"=\xa2\xb5\x18\x10\n" +
@@ -1651,7 +1500,7 @@ func file_corvo_v1_batch_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_batch_proto_rawDescData
 }
 
-var file_corvo_v1_batch_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
+var file_corvo_v1_batch_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_corvo_v1_batch_proto_goTypes = []any{
 	(*CreateBatchRequest)(nil),      // 0: corvo.v1.CreateBatchRequest
 	(*CreateBatchResponse)(nil),     // 1: corvo.v1.CreateBatchResponse
@@ -1667,54 +1516,49 @@ var file_corvo_v1_batch_proto_goTypes = []any{
 	(*GetChainResponse)(nil),        // 11: corvo.v1.GetChainResponse
 	(*ChainInfo)(nil),               // 12: corvo.v1.ChainInfo
 	(*ChainStepInfo)(nil),           // 13: corvo.v1.ChainStepInfo
-	(*ListChainsRequest)(nil),       // 14: corvo.v1.ListChainsRequest
-	(*ListChainsResponse)(nil),      // 15: corvo.v1.ListChainsResponse
-	(*GetDependenciesRequest)(nil),  // 16: corvo.v1.GetDependenciesRequest
-	(*GetDependenciesResponse)(nil), // 17: corvo.v1.GetDependenciesResponse
-	(*GetChildrenRequest)(nil),      // 18: corvo.v1.GetChildrenRequest
-	(*GetChildrenResponse)(nil),     // 19: corvo.v1.GetChildrenResponse
-	(*JobOptions)(nil),              // 20: corvo.v1.JobOptions
-	(*timestamppb.Timestamp)(nil),   // 21: google.protobuf.Timestamp
-	(*JobDependency)(nil),           // 22: corvo.v1.JobDependency
-	(*JobSummary)(nil),              // 23: corvo.v1.JobSummary
+	(*GetDependenciesRequest)(nil),  // 14: corvo.v1.GetDependenciesRequest
+	(*GetDependenciesResponse)(nil), // 15: corvo.v1.GetDependenciesResponse
+	(*GetChildrenRequest)(nil),      // 16: corvo.v1.GetChildrenRequest
+	(*GetChildrenResponse)(nil),     // 17: corvo.v1.GetChildrenResponse
+	(*JobOptions)(nil),              // 18: corvo.v1.JobOptions
+	(*timestamppb.Timestamp)(nil),   // 19: google.protobuf.Timestamp
+	(*JobDependency)(nil),           // 20: corvo.v1.JobDependency
+	(*JobSummary)(nil),              // 21: corvo.v1.JobSummary
 }
 var file_corvo_v1_batch_proto_depIdxs = []int32{
-	20, // 0: corvo.v1.CreateBatchRequest.callback_options:type_name -> corvo.v1.JobOptions
+	18, // 0: corvo.v1.CreateBatchRequest.callback_options:type_name -> corvo.v1.JobOptions
 	4,  // 1: corvo.v1.SealBatchResponse.callback_job:type_name -> corvo.v1.CallbackJob
 	7,  // 2: corvo.v1.GetBatchResponse.batch:type_name -> corvo.v1.Batch
-	21, // 3: corvo.v1.Batch.created_at:type_name -> google.protobuf.Timestamp
-	21, // 4: corvo.v1.Batch.completed_at:type_name -> google.protobuf.Timestamp
+	19, // 3: corvo.v1.Batch.created_at:type_name -> google.protobuf.Timestamp
+	19, // 4: corvo.v1.Batch.completed_at:type_name -> google.protobuf.Timestamp
 	7,  // 5: corvo.v1.ListBatchesResponse.batches:type_name -> corvo.v1.Batch
 	12, // 6: corvo.v1.GetChainResponse.chain:type_name -> corvo.v1.ChainInfo
 	13, // 7: corvo.v1.ChainInfo.steps:type_name -> corvo.v1.ChainStepInfo
 	13, // 8: corvo.v1.ChainInfo.on_failure:type_name -> corvo.v1.ChainStepInfo
 	13, // 9: corvo.v1.ChainInfo.on_exit:type_name -> corvo.v1.ChainStepInfo
-	21, // 10: corvo.v1.ChainInfo.created_at:type_name -> google.protobuf.Timestamp
-	21, // 11: corvo.v1.ChainInfo.ended_at:type_name -> google.protobuf.Timestamp
-	12, // 12: corvo.v1.ListChainsResponse.chains:type_name -> corvo.v1.ChainInfo
-	22, // 13: corvo.v1.GetDependenciesResponse.depends_on:type_name -> corvo.v1.JobDependency
-	23, // 14: corvo.v1.GetChildrenResponse.jobs:type_name -> corvo.v1.JobSummary
-	0,  // 15: corvo.v1.BatchService.CreateBatch:input_type -> corvo.v1.CreateBatchRequest
-	2,  // 16: corvo.v1.BatchService.SealBatch:input_type -> corvo.v1.SealBatchRequest
-	5,  // 17: corvo.v1.BatchService.GetBatch:input_type -> corvo.v1.GetBatchRequest
-	8,  // 18: corvo.v1.BatchService.ListBatches:input_type -> corvo.v1.ListBatchesRequest
-	10, // 19: corvo.v1.BatchService.GetChain:input_type -> corvo.v1.GetChainRequest
-	14, // 20: corvo.v1.BatchService.ListChains:input_type -> corvo.v1.ListChainsRequest
-	16, // 21: corvo.v1.BatchService.GetDependencies:input_type -> corvo.v1.GetDependenciesRequest
-	18, // 22: corvo.v1.BatchService.GetChildren:input_type -> corvo.v1.GetChildrenRequest
-	1,  // 23: corvo.v1.BatchService.CreateBatch:output_type -> corvo.v1.CreateBatchResponse
-	3,  // 24: corvo.v1.BatchService.SealBatch:output_type -> corvo.v1.SealBatchResponse
-	6,  // 25: corvo.v1.BatchService.GetBatch:output_type -> corvo.v1.GetBatchResponse
-	9,  // 26: corvo.v1.BatchService.ListBatches:output_type -> corvo.v1.ListBatchesResponse
-	11, // 27: corvo.v1.BatchService.GetChain:output_type -> corvo.v1.GetChainResponse
-	15, // 28: corvo.v1.BatchService.ListChains:output_type -> corvo.v1.ListChainsResponse
-	17, // 29: corvo.v1.BatchService.GetDependencies:output_type -> corvo.v1.GetDependenciesResponse
-	19, // 30: corvo.v1.BatchService.GetChildren:output_type -> corvo.v1.GetChildrenResponse
-	23, // [23:31] is the sub-list for method output_type
-	15, // [15:23] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	19, // 10: corvo.v1.ChainInfo.created_at:type_name -> google.protobuf.Timestamp
+	19, // 11: corvo.v1.ChainInfo.ended_at:type_name -> google.protobuf.Timestamp
+	20, // 12: corvo.v1.GetDependenciesResponse.depends_on:type_name -> corvo.v1.JobDependency
+	21, // 13: corvo.v1.GetChildrenResponse.jobs:type_name -> corvo.v1.JobSummary
+	0,  // 14: corvo.v1.BatchService.CreateBatch:input_type -> corvo.v1.CreateBatchRequest
+	2,  // 15: corvo.v1.BatchService.SealBatch:input_type -> corvo.v1.SealBatchRequest
+	5,  // 16: corvo.v1.BatchService.GetBatch:input_type -> corvo.v1.GetBatchRequest
+	8,  // 17: corvo.v1.BatchService.ListBatches:input_type -> corvo.v1.ListBatchesRequest
+	10, // 18: corvo.v1.BatchService.GetChain:input_type -> corvo.v1.GetChainRequest
+	14, // 19: corvo.v1.BatchService.GetDependencies:input_type -> corvo.v1.GetDependenciesRequest
+	16, // 20: corvo.v1.BatchService.GetChildren:input_type -> corvo.v1.GetChildrenRequest
+	1,  // 21: corvo.v1.BatchService.CreateBatch:output_type -> corvo.v1.CreateBatchResponse
+	3,  // 22: corvo.v1.BatchService.SealBatch:output_type -> corvo.v1.SealBatchResponse
+	6,  // 23: corvo.v1.BatchService.GetBatch:output_type -> corvo.v1.GetBatchResponse
+	9,  // 24: corvo.v1.BatchService.ListBatches:output_type -> corvo.v1.ListBatchesResponse
+	11, // 25: corvo.v1.BatchService.GetChain:output_type -> corvo.v1.GetChainResponse
+	15, // 26: corvo.v1.BatchService.GetDependencies:output_type -> corvo.v1.GetDependenciesResponse
+	17, // 27: corvo.v1.BatchService.GetChildren:output_type -> corvo.v1.GetChildrenResponse
+	21, // [21:28] is the sub-list for method output_type
+	14, // [14:21] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_batch_proto_init() }
@@ -1731,7 +1575,7 @@ func file_corvo_v1_batch_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_batch_proto_rawDesc), len(file_corvo_v1_batch_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   20,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

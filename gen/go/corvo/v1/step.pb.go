@@ -398,9 +398,6 @@ type StepRecord struct {
 	// does not roll back with its parent. The parent's rollback therefore cannot get past this step unless you give the
 	// step an undo.
 	ChildHasUndos bool `protobuf:"varint,43,opt,name=child_has_undos,json=childHasUndos,proto3" json:"child_has_undos,omitempty"`
-	// True if this step had not completed, and the job was imported without the step's child job. `child_job_id` is then
-	// the ID that the child had before the export, and a retry cannot continue that child.
-	ChildNotImported bool `protobuf:"varint,44,opt,name=child_not_imported,json=childNotImported,proto3" json:"child_not_imported,omitempty"`
 	// True if the work of the step's child job has already been undone, so the step's own undo does not run. Either the
 	// child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. If this job
 	// rolls back, the server records the step's undo as completed without running it. That record is named `NAME~undo`,
@@ -723,13 +720,6 @@ func (x *StepRecord) GetChildCheckedVersion() uint32 {
 func (x *StepRecord) GetChildHasUndos() bool {
 	if x != nil {
 		return x.ChildHasUndos
-	}
-	return false
-}
-
-func (x *StepRecord) GetChildNotImported() bool {
-	if x != nil {
-		return x.ChildNotImported
 	}
 	return false
 }
@@ -1784,9 +1774,6 @@ type ListStepsResponse struct {
 	// have the generation 0. The generation is part of the step's idempotency key. This field is set only if you sent no
 	// `cursor`, or if `restarted` is true.
 	Generations map[string]uint32 `protobuf:"bytes,7,rep,name=generations,proto3" json:"generations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
-	// For an imported job, the prefix of its steps' idempotency keys, which replaces `JOB_ID/ITERATION`. The keys are
-	// therefore the same as before the export. This field is set only if you sent no `cursor`, or if `restarted` is true.
-	KeyPrefix string `protobuf:"bytes,8,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1870,13 +1857,6 @@ func (x *ListStepsResponse) GetGenerations() map[string]uint32 {
 		return x.Generations
 	}
 	return nil
-}
-
-func (x *ListStepsResponse) GetKeyPrefix() string {
-	if x != nil {
-		return x.KeyPrefix
-	}
-	return ""
 }
 
 func (x *ListStepsResponse) GetLogIndex() uint64 {
@@ -2423,7 +2403,7 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd4\f\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa6\f\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -2471,8 +2451,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\fundo_version\x18( \x01(\rR\vundoVersion\x12'\n" +
 	"\x0fblocks_rollback\x18) \x01(\bR\x0eblocksRollback\x122\n" +
 	"\x15child_checked_version\x18* \x01(\rR\x13childCheckedVersion\x12&\n" +
-	"\x0fchild_has_undos\x18+ \x01(\bR\rchildHasUndos\x12,\n" +
-	"\x12child_not_imported\x18, \x01(\bR\x10childNotImported\x12!\n" +
+	"\x0fchild_has_undos\x18+ \x01(\bR\rchildHasUndos\x12!\n" +
 	"\fchild_undone\x18- \x01(\bR\vchildUndone\"\xbe\x04\n" +
 	"\tStepWrite\x12\x1d\n" +
 	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
@@ -2561,7 +2540,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12%\n" +
 	"\n" +
 	"value_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\tvalueJson\x123\n" +
-	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt:\x06\x9a\xb5\x18\x02\b\x01\"\xbe\x03\n" +
+	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt:\x06\x9a\xb5\x18\x02\b\x01\"\x9f\x03\n" +
 	"\x11ListStepsResponse\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.corvo.v1.StepRecordB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12\x16\n" +
 	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x18\n" +
@@ -2569,9 +2548,7 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\bhas_more\x18\x04 \x01(\bR\ahasMore\x12\x1c\n" +
 	"\trestarted\x18\x05 \x01(\bR\trestarted\x12=\n" +
 	"\x0eunread_signals\x18\x06 \x03(\v2\x16.corvo.v1.UnreadSignalR\runreadSignals\x12N\n" +
-	"\vgenerations\x18\a \x03(\v2,.corvo.v1.ListStepsResponse.GenerationsEntryR\vgenerations\x12\x1d\n" +
-	"\n" +
-	"key_prefix\x18\b \x01(\tR\tkeyPrefix\x12\x1c\n" +
+	"\vgenerations\x18\a \x03(\v2,.corvo.v1.ListStepsResponse.GenerationsEntryR\vgenerations\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x1a>\n" +
 	"\x10GenerationsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +

@@ -41,8 +41,6 @@ const (
 	EnqueueOutcome_ENQUEUE_OUTCOME_DUPLICATE EnqueueOutcome = 3
 	// The job was rejected. The response's `enqueue_errors` field gives the reason.
 	EnqueueOutcome_ENQUEUE_OUTCOME_REFUSED EnqueueOutcome = 4
-	// The job was stored as already finished, because the request set `ending`.
-	EnqueueOutcome_ENQUEUE_OUTCOME_ENDED EnqueueOutcome = 5
 	// No job was created, because the request was merged into the latest job of its sequence.
 	EnqueueOutcome_ENQUEUE_OUTCOME_MERGED EnqueueOutcome = 6
 )
@@ -55,7 +53,6 @@ var (
 		2: "ENQUEUE_OUTCOME_SCHEDULED",
 		3: "ENQUEUE_OUTCOME_DUPLICATE",
 		4: "ENQUEUE_OUTCOME_REFUSED",
-		5: "ENQUEUE_OUTCOME_ENDED",
 		6: "ENQUEUE_OUTCOME_MERGED",
 	}
 	EnqueueOutcome_value = map[string]int32{
@@ -64,7 +61,6 @@ var (
 		"ENQUEUE_OUTCOME_SCHEDULED":   2,
 		"ENQUEUE_OUTCOME_DUPLICATE":   3,
 		"ENQUEUE_OUTCOME_REFUSED":     4,
-		"ENQUEUE_OUTCOME_ENDED":       5,
 		"ENQUEUE_OUTCOME_MERGED":      6,
 	}
 )
@@ -706,12 +702,6 @@ type EnqueueRequest struct {
 	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
 	// that contain it.
 	ImportedHold string `protobuf:"bytes,138,opt,name=imported_hold,json=importedHold,proto3" json:"imported_hold,omitempty"`
-	// Internal data from an export, which links an imported child job to its ancestors and their budgets. Only the server
-	// sets this field, and it rejects requests that contain it.
-	ImportedLineage []byte `protobuf:"bytes,139,opt,name=imported_lineage,json=importedLineage,proto3" json:"imported_lineage,omitempty"`
-	// Internal data from an export, which contains an imported job's steps and unread signals. Only the server sets this
-	// field, and it rejects requests that contain it.
-	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
 	// The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
 	// requests that contain it.
 	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
@@ -766,10 +756,6 @@ type EnqueueRequest struct {
 	// Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,
 	// so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
 	Creator string `protobuf:"bytes,145,opt,name=creator,proto3" json:"creator,omitempty"`
-	// Records a job that has already finished in another system, for example when you migrate its history. No worker
-	// receives the job, and `callback_url` is not called. You cannot combine this field with `agent`, `chain`,
-	// `depends_on`, `batch_id`, `unique_key`, `scheduled_at` or `delay_ms`.
-	Ending *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
 	// Treats jobs in `depends_on` that do not exist as completed. Use this option if a dependency may already have been
 	// deleted or removed by retention. A dependency that is deleted later, while this job is waiting, still blocks the
 	// job. If your API key is limited to certain queues, this option has no effect, and a missing dependency fails with
@@ -940,20 +926,6 @@ func (x *EnqueueRequest) GetImportedHold() string {
 	return ""
 }
 
-func (x *EnqueueRequest) GetImportedLineage() []byte {
-	if x != nil {
-		return x.ImportedLineage
-	}
-	return nil
-}
-
-func (x *EnqueueRequest) GetImportedWorkflow() []byte {
-	if x != nil {
-		return x.ImportedWorkflow
-	}
-	return nil
-}
-
 func (x *EnqueueRequest) GetCallbackOf() *JobBatch {
 	if x != nil {
 		return x.CallbackOf
@@ -1080,13 +1052,6 @@ func (x *EnqueueRequest) GetCreator() string {
 	return ""
 }
 
-func (x *EnqueueRequest) GetEnding() *JobEnding {
-	if x != nil {
-		return x.Ending
-	}
-	return nil
-}
-
 func (x *EnqueueRequest) GetIgnoreMissingDependencies() bool {
 	if x != nil {
 		return x.IgnoreMissingDependencies
@@ -1108,79 +1073,6 @@ func (x *EnqueueRequest) GetTimeLimitMs() int64 {
 	return 0
 }
 
-// The outcome of a job that you enqueue as already finished, for example to migrate the history of another job queue.
-type JobEnding struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The job's final state: `completed`, `dead` or `cancelled`.
-	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	// The job's result, as JSON. Only a completed job can have a result.
-	ResultJson string `protobuf:"bytes,2,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
-	// Why the job failed or was cancelled. Text beyond 64 KiB is truncated.
-	Error string `protobuf:"bytes,3,opt,name=error,proto3" json:"error,omitempty"`
-	// How many attempts the job used.
-	Attempts      uint32 `protobuf:"varint,4,opt,name=attempts,proto3" json:"attempts,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *JobEnding) Reset() {
-	*x = JobEnding{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[6]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *JobEnding) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*JobEnding) ProtoMessage() {}
-
-func (x *JobEnding) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[6]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use JobEnding.ProtoReflect.Descriptor instead.
-func (*JobEnding) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{6}
-}
-
-func (x *JobEnding) GetState() string {
-	if x != nil {
-		return x.State
-	}
-	return ""
-}
-
-func (x *JobEnding) GetResultJson() string {
-	if x != nil {
-		return x.ResultJson
-	}
-	return ""
-}
-
-func (x *JobEnding) GetError() string {
-	if x != nil {
-		return x.Error
-	}
-	return ""
-}
-
-func (x *JobEnding) GetAttempts() uint32 {
-	if x != nil {
-		return x.Attempts
-	}
-	return 0
-}
-
 // The result of `Enqueue`.
 type EnqueueResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1188,7 +1080,7 @@ type EnqueueResponse struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// What happened to the job: `pending` if it is ready to run, `scheduled` if it is delayed, or `duplicate` if it
 	// already exists. The status is `merged` if `flow.sequence` put the payload into an existing job instead of creating
-	// a job. It is `ended` if you used `ending` to store a job that has already finished.
+	// a job.
 	Status string `protobuf:"bytes,2,opt,name=status,proto3" json:"status,omitempty"`
 	// True if no job was created because another job already holds the unique key.
 	UniqueExisting bool `protobuf:"varint,3,opt,name=unique_existing,json=uniqueExisting,proto3" json:"unique_existing,omitempty"`
@@ -1209,7 +1101,7 @@ type EnqueueResponse struct {
 
 func (x *EnqueueResponse) Reset() {
 	*x = EnqueueResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[7]
+	mi := &file_corvo_v1_worker_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1221,7 +1113,7 @@ func (x *EnqueueResponse) String() string {
 func (*EnqueueResponse) ProtoMessage() {}
 
 func (x *EnqueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[7]
+	mi := &file_corvo_v1_worker_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1234,7 +1126,7 @@ func (x *EnqueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *EnqueueResponse) GetJobId() string {
@@ -1306,7 +1198,7 @@ type EnqueueBatchRequest struct {
 
 func (x *EnqueueBatchRequest) Reset() {
 	*x = EnqueueBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[8]
+	mi := &file_corvo_v1_worker_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1318,7 +1210,7 @@ func (x *EnqueueBatchRequest) String() string {
 func (*EnqueueBatchRequest) ProtoMessage() {}
 
 func (x *EnqueueBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[8]
+	mi := &file_corvo_v1_worker_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1331,7 +1223,7 @@ func (x *EnqueueBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueBatchRequest.ProtoReflect.Descriptor instead.
 func (*EnqueueBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *EnqueueBatchRequest) GetJobs() []*EnqueueRequest {
@@ -1378,7 +1270,7 @@ type BatchCallback struct {
 
 func (x *BatchCallback) Reset() {
 	*x = BatchCallback{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[9]
+	mi := &file_corvo_v1_worker_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1390,7 +1282,7 @@ func (x *BatchCallback) String() string {
 func (*BatchCallback) ProtoMessage() {}
 
 func (x *BatchCallback) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[9]
+	mi := &file_corvo_v1_worker_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1403,7 +1295,7 @@ func (x *BatchCallback) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCallback.ProtoReflect.Descriptor instead.
 func (*BatchCallback) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BatchCallback) GetCallbackQueue() string {
@@ -1449,7 +1341,7 @@ type EnqueueBatchResponse struct {
 
 func (x *EnqueueBatchResponse) Reset() {
 	*x = EnqueueBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[10]
+	mi := &file_corvo_v1_worker_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1461,7 +1353,7 @@ func (x *EnqueueBatchResponse) String() string {
 func (*EnqueueBatchResponse) ProtoMessage() {}
 
 func (x *EnqueueBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[10]
+	mi := &file_corvo_v1_worker_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1474,7 +1366,7 @@ func (x *EnqueueBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueBatchResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *EnqueueBatchResponse) GetJobIds() []string {
@@ -1527,7 +1419,7 @@ type EnqueuedJob struct {
 
 func (x *EnqueuedJob) Reset() {
 	*x = EnqueuedJob{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[11]
+	mi := &file_corvo_v1_worker_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1539,7 +1431,7 @@ func (x *EnqueuedJob) String() string {
 func (*EnqueuedJob) ProtoMessage() {}
 
 func (x *EnqueuedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[11]
+	mi := &file_corvo_v1_worker_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1552,7 +1444,7 @@ func (x *EnqueuedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueuedJob.ProtoReflect.Descriptor instead.
 func (*EnqueuedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *EnqueuedJob) GetId() string {
@@ -1609,7 +1501,7 @@ type EnqueueWebhookRequest struct {
 
 func (x *EnqueueWebhookRequest) Reset() {
 	*x = EnqueueWebhookRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[12]
+	mi := &file_corvo_v1_worker_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1621,7 +1513,7 @@ func (x *EnqueueWebhookRequest) String() string {
 func (*EnqueueWebhookRequest) ProtoMessage() {}
 
 func (x *EnqueueWebhookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[12]
+	mi := &file_corvo_v1_worker_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1634,7 +1526,7 @@ func (x *EnqueueWebhookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueWebhookRequest.ProtoReflect.Descriptor instead.
 func (*EnqueueWebhookRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *EnqueueWebhookRequest) GetQueue() string {
@@ -1719,7 +1611,7 @@ type EnqueueWebhookResponse struct {
 
 func (x *EnqueueWebhookResponse) Reset() {
 	*x = EnqueueWebhookResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[13]
+	mi := &file_corvo_v1_worker_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1731,7 +1623,7 @@ func (x *EnqueueWebhookResponse) String() string {
 func (*EnqueueWebhookResponse) ProtoMessage() {}
 
 func (x *EnqueueWebhookResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[13]
+	mi := &file_corvo_v1_worker_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1744,7 +1636,7 @@ func (x *EnqueueWebhookResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnqueueWebhookResponse.ProtoReflect.Descriptor instead.
 func (*EnqueueWebhookResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *EnqueueWebhookResponse) GetJobId() string {
@@ -1803,7 +1695,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[14]
+	mi := &file_corvo_v1_worker_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1815,7 +1707,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[14]
+	mi := &file_corvo_v1_worker_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1828,7 +1720,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *FetchRequest) GetQueues() []string {
@@ -1944,7 +1836,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[15]
+	mi := &file_corvo_v1_worker_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1956,7 +1848,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[15]
+	mi := &file_corvo_v1_worker_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1969,7 +1861,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *FetchResponse) GetFound() bool {
@@ -2168,7 +2060,7 @@ type FetchBatchRequest struct {
 
 func (x *FetchBatchRequest) Reset() {
 	*x = FetchBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[16]
+	mi := &file_corvo_v1_worker_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2180,7 +2072,7 @@ func (x *FetchBatchRequest) String() string {
 func (*FetchBatchRequest) ProtoMessage() {}
 
 func (x *FetchBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[16]
+	mi := &file_corvo_v1_worker_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2193,7 +2085,7 @@ func (x *FetchBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchRequest.ProtoReflect.Descriptor instead.
 func (*FetchBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FetchBatchRequest) GetQueues() []string {
@@ -2325,7 +2217,7 @@ type FetchBatchJob struct {
 
 func (x *FetchBatchJob) Reset() {
 	*x = FetchBatchJob{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[17]
+	mi := &file_corvo_v1_worker_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2337,7 +2229,7 @@ func (x *FetchBatchJob) String() string {
 func (*FetchBatchJob) ProtoMessage() {}
 
 func (x *FetchBatchJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[17]
+	mi := &file_corvo_v1_worker_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2350,7 +2242,7 @@ func (x *FetchBatchJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchJob.ProtoReflect.Descriptor instead.
 func (*FetchBatchJob) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FetchBatchJob) GetJobId() string {
@@ -2525,7 +2417,7 @@ type FetchBatchResponse struct {
 
 func (x *FetchBatchResponse) Reset() {
 	*x = FetchBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[18]
+	mi := &file_corvo_v1_worker_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2537,7 +2429,7 @@ func (x *FetchBatchResponse) String() string {
 func (*FetchBatchResponse) ProtoMessage() {}
 
 func (x *FetchBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[18]
+	mi := &file_corvo_v1_worker_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2550,7 +2442,7 @@ func (x *FetchBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchBatchResponse.ProtoReflect.Descriptor instead.
 func (*FetchBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FetchBatchResponse) GetJobs() []*FetchBatchJob {
@@ -2585,7 +2477,7 @@ type UsageReport struct {
 
 func (x *UsageReport) Reset() {
 	*x = UsageReport{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[19]
+	mi := &file_corvo_v1_worker_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2597,7 +2489,7 @@ func (x *UsageReport) String() string {
 func (*UsageReport) ProtoMessage() {}
 
 func (x *UsageReport) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[19]
+	mi := &file_corvo_v1_worker_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2610,7 +2502,7 @@ func (x *UsageReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UsageReport.ProtoReflect.Descriptor instead.
 func (*UsageReport) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *UsageReport) GetInputTokens() int64 {
@@ -2718,7 +2610,7 @@ type AckRequest struct {
 
 func (x *AckRequest) Reset() {
 	*x = AckRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[20]
+	mi := &file_corvo_v1_worker_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2730,7 +2622,7 @@ func (x *AckRequest) String() string {
 func (*AckRequest) ProtoMessage() {}
 
 func (x *AckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[20]
+	mi := &file_corvo_v1_worker_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2743,7 +2635,7 @@ func (x *AckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckRequest.ProtoReflect.Descriptor instead.
 func (*AckRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AckRequest) GetJobId() string {
@@ -2879,7 +2771,7 @@ type JobArtifact struct {
 
 func (x *JobArtifact) Reset() {
 	*x = JobArtifact{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[21]
+	mi := &file_corvo_v1_worker_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2891,7 +2783,7 @@ func (x *JobArtifact) String() string {
 func (*JobArtifact) ProtoMessage() {}
 
 func (x *JobArtifact) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[21]
+	mi := &file_corvo_v1_worker_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2904,7 +2796,7 @@ func (x *JobArtifact) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobArtifact.ProtoReflect.Descriptor instead.
 func (*JobArtifact) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *JobArtifact) GetName() string {
@@ -2936,7 +2828,7 @@ type AckResponse struct {
 
 func (x *AckResponse) Reset() {
 	*x = AckResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[22]
+	mi := &file_corvo_v1_worker_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2948,7 +2840,7 @@ func (x *AckResponse) String() string {
 func (*AckResponse) ProtoMessage() {}
 
 func (x *AckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[22]
+	mi := &file_corvo_v1_worker_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2961,7 +2853,7 @@ func (x *AckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckResponse.ProtoReflect.Descriptor instead.
 func (*AckResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AckResponse) GetState() string {
@@ -3029,7 +2921,7 @@ type AckBatchItem struct {
 
 func (x *AckBatchItem) Reset() {
 	*x = AckBatchItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[23]
+	mi := &file_corvo_v1_worker_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3041,7 +2933,7 @@ func (x *AckBatchItem) String() string {
 func (*AckBatchItem) ProtoMessage() {}
 
 func (x *AckBatchItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[23]
+	mi := &file_corvo_v1_worker_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3054,7 +2946,7 @@ func (x *AckBatchItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchItem.ProtoReflect.Descriptor instead.
 func (*AckBatchItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AckBatchItem) GetJobId() string {
@@ -3158,7 +3050,7 @@ type AckBatchRequest struct {
 
 func (x *AckBatchRequest) Reset() {
 	*x = AckBatchRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[24]
+	mi := &file_corvo_v1_worker_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3170,7 +3062,7 @@ func (x *AckBatchRequest) String() string {
 func (*AckBatchRequest) ProtoMessage() {}
 
 func (x *AckBatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[24]
+	mi := &file_corvo_v1_worker_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3183,7 +3075,7 @@ func (x *AckBatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchRequest.ProtoReflect.Descriptor instead.
 func (*AckBatchRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AckBatchRequest) GetItems() []*AckBatchItem {
@@ -3220,7 +3112,7 @@ type AckBatchResponse struct {
 
 func (x *AckBatchResponse) Reset() {
 	*x = AckBatchResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[25]
+	mi := &file_corvo_v1_worker_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3232,7 +3124,7 @@ func (x *AckBatchResponse) String() string {
 func (*AckBatchResponse) ProtoMessage() {}
 
 func (x *AckBatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[25]
+	mi := &file_corvo_v1_worker_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3245,7 +3137,7 @@ func (x *AckBatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AckBatchResponse.ProtoReflect.Descriptor instead.
 func (*AckBatchResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{25}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AckBatchResponse) GetAcked() int32 {
@@ -3313,7 +3205,7 @@ type LifecycleStreamRequest struct {
 
 func (x *LifecycleStreamRequest) Reset() {
 	*x = LifecycleStreamRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[26]
+	mi := &file_corvo_v1_worker_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3325,7 +3217,7 @@ func (x *LifecycleStreamRequest) String() string {
 func (*LifecycleStreamRequest) ProtoMessage() {}
 
 func (x *LifecycleStreamRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[26]
+	mi := &file_corvo_v1_worker_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3338,7 +3230,7 @@ func (x *LifecycleStreamRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamRequest.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{26}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *LifecycleStreamRequest) GetRequestId() uint64 {
@@ -3462,7 +3354,7 @@ type QueueSet struct {
 
 func (x *QueueSet) Reset() {
 	*x = QueueSet{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	mi := &file_corvo_v1_worker_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3474,7 +3366,7 @@ func (x *QueueSet) String() string {
 func (*QueueSet) ProtoMessage() {}
 
 func (x *QueueSet) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[27]
+	mi := &file_corvo_v1_worker_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3487,7 +3379,7 @@ func (x *QueueSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSet.ProtoReflect.Descriptor instead.
 func (*QueueSet) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{27}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *QueueSet) GetSelectors() []*QueueSelector {
@@ -3522,7 +3414,7 @@ type QueueSelector struct {
 
 func (x *QueueSelector) Reset() {
 	*x = QueueSelector{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3534,7 +3426,7 @@ func (x *QueueSelector) String() string {
 func (*QueueSelector) ProtoMessage() {}
 
 func (x *QueueSelector) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[28]
+	mi := &file_corvo_v1_worker_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3547,7 +3439,7 @@ func (x *QueueSelector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueSelector.ProtoReflect.Descriptor instead.
 func (*QueueSelector) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *QueueSelector) GetQueue() string {
@@ -3648,12 +3540,6 @@ type LifecycleEnqueueItem struct {
 	// Makes an imported job start on hold, with this reason. Only the server sets this field, and it rejects requests
 	// that contain it.
 	ImportedHold string `protobuf:"bytes,138,opt,name=imported_hold,json=importedHold,proto3" json:"imported_hold,omitempty"`
-	// Internal data from an export, which links an imported child job to its ancestors and their budgets. Only the server
-	// sets this field, and it rejects requests that contain it.
-	ImportedLineage []byte `protobuf:"bytes,139,opt,name=imported_lineage,json=importedLineage,proto3" json:"imported_lineage,omitempty"`
-	// Internal data from an export, which contains an imported job's steps and unread signals. Only the server sets this
-	// field, and it rejects requests that contain it.
-	ImportedWorkflow []byte `protobuf:"bytes,175,opt,name=imported_workflow,json=importedWorkflow,proto3" json:"imported_workflow,omitempty"`
 	// The batch whose completion enqueued this job as its callback. Only the server sets this field, and it rejects
 	// requests that contain it.
 	CallbackOf *JobBatch `protobuf:"bytes,176,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
@@ -3697,10 +3583,6 @@ type LifecycleEnqueueItem struct {
 	// Your `caller_id`, to record you as the job's creator. `WhoAmI` returns this ID. The server rejects any other value,
 	// so unlike a tag, this field proves who enqueued the job. Children, replays and imports do not inherit it.
 	Creator string `protobuf:"bytes,145,opt,name=creator,proto3" json:"creator,omitempty"`
-	// Records a job that has already finished in another system, for example when you migrate its history. No worker
-	// receives the job, and `callback_url` is not called. You cannot combine this field with `agent`, `chain`,
-	// `depends_on`, `batch_id`, `unique_key`, `scheduled_at` or `delay_ms`.
-	Ending *JobEnding `protobuf:"bytes,133,opt,name=ending,proto3" json:"ending,omitempty"`
 	// Treats jobs in `depends_on` that do not exist as completed. Use this option if a dependency may already have been
 	// deleted or removed by retention. A dependency that is deleted later, while this job is waiting, still blocks the
 	// job. If your API key is limited to certain queues, this option has no effect, and a missing dependency fails with
@@ -3717,7 +3599,7 @@ type LifecycleEnqueueItem struct {
 
 func (x *LifecycleEnqueueItem) Reset() {
 	*x = LifecycleEnqueueItem{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3729,7 +3611,7 @@ func (x *LifecycleEnqueueItem) String() string {
 func (*LifecycleEnqueueItem) ProtoMessage() {}
 
 func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[29]
+	mi := &file_corvo_v1_worker_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3742,7 +3624,7 @@ func (x *LifecycleEnqueueItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleEnqueueItem.ProtoReflect.Descriptor instead.
 func (*LifecycleEnqueueItem) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LifecycleEnqueueItem) GetQueue() string {
@@ -3906,20 +3788,6 @@ func (x *LifecycleEnqueueItem) GetImportedHold() string {
 	return ""
 }
 
-func (x *LifecycleEnqueueItem) GetImportedLineage() []byte {
-	if x != nil {
-		return x.ImportedLineage
-	}
-	return nil
-}
-
-func (x *LifecycleEnqueueItem) GetImportedWorkflow() []byte {
-	if x != nil {
-		return x.ImportedWorkflow
-	}
-	return nil
-}
-
 func (x *LifecycleEnqueueItem) GetCallbackOf() *JobBatch {
 	if x != nil {
 		return x.CallbackOf
@@ -4011,13 +3879,6 @@ func (x *LifecycleEnqueueItem) GetCreator() string {
 	return ""
 }
 
-func (x *LifecycleEnqueueItem) GetEnding() *JobEnding {
-	if x != nil {
-		return x.Ending
-	}
-	return nil
-}
-
 func (x *LifecycleEnqueueItem) GetIgnoreMissingDependencies() bool {
 	if x != nil {
 		return x.IgnoreMissingDependencies
@@ -4084,7 +3945,7 @@ type LifecycleStreamResponse struct {
 
 func (x *LifecycleStreamResponse) Reset() {
 	*x = LifecycleStreamResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4096,7 +3957,7 @@ func (x *LifecycleStreamResponse) String() string {
 func (*LifecycleStreamResponse) ProtoMessage() {}
 
 func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[30]
+	mi := &file_corvo_v1_worker_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4109,7 +3970,7 @@ func (x *LifecycleStreamResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LifecycleStreamResponse.ProtoReflect.Descriptor instead.
 func (*LifecycleStreamResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LifecycleStreamResponse) GetRequestId() uint64 {
@@ -4238,7 +4099,7 @@ type FrameError struct {
 
 func (x *FrameError) Reset() {
 	*x = FrameError{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4250,7 +4111,7 @@ func (x *FrameError) String() string {
 func (*FrameError) ProtoMessage() {}
 
 func (x *FrameError) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4263,7 +4124,7 @@ func (x *FrameError) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameError.ProtoReflect.Descriptor instead.
 func (*FrameError) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FrameError) GetCode() string {
@@ -4340,7 +4201,7 @@ type FailRequest struct {
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4352,7 +4213,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4365,7 +4226,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FailRequest) GetJobId() string {
@@ -4463,7 +4324,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4475,7 +4336,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4488,7 +4349,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FailResponse) GetStatus() string {
@@ -4565,7 +4426,7 @@ type CommitRequest struct {
 
 func (x *CommitRequest) Reset() {
 	*x = CommitRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4577,7 +4438,7 @@ func (x *CommitRequest) String() string {
 func (*CommitRequest) ProtoMessage() {}
 
 func (x *CommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4590,7 +4451,7 @@ func (x *CommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitRequest.ProtoReflect.Descriptor instead.
 func (*CommitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CommitRequest) GetJobId() string {
@@ -4722,7 +4583,7 @@ type CommitResponse struct {
 
 func (x *CommitResponse) Reset() {
 	*x = CommitResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4734,7 +4595,7 @@ func (x *CommitResponse) String() string {
 func (*CommitResponse) ProtoMessage() {}
 
 func (x *CommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4747,7 +4608,7 @@ func (x *CommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitResponse.ProtoReflect.Descriptor instead.
 func (*CommitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CommitResponse) GetState() string {
@@ -4843,7 +4704,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4855,7 +4716,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4868,7 +4729,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ReleaseRequest) GetJobId() string {
@@ -4980,7 +4841,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4992,7 +4853,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5005,7 +4866,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ReleaseResponse) GetStatus() string {
@@ -5047,7 +4908,7 @@ type HeartbeatJobUpdate struct {
 
 func (x *HeartbeatJobUpdate) Reset() {
 	*x = HeartbeatJobUpdate{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5059,7 +4920,7 @@ func (x *HeartbeatJobUpdate) String() string {
 func (*HeartbeatJobUpdate) ProtoMessage() {}
 
 func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5072,7 +4933,7 @@ func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobUpdate.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobUpdate) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *HeartbeatJobUpdate) GetProgressJson() string {
@@ -5165,7 +5026,7 @@ type WorkerFacts struct {
 
 func (x *WorkerFacts) Reset() {
 	*x = WorkerFacts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5177,7 +5038,7 @@ func (x *WorkerFacts) String() string {
 func (*WorkerFacts) ProtoMessage() {}
 
 func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5190,7 +5051,7 @@ func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFacts.ProtoReflect.Descriptor instead.
 func (*WorkerFacts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *WorkerFacts) GetWorkerId() string {
@@ -5274,7 +5135,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5286,7 +5147,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5299,7 +5160,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *HeartbeatRequest) GetJobs() map[string]*HeartbeatJobUpdate {
@@ -5346,7 +5207,7 @@ type HeartbeatJobResponse struct {
 
 func (x *HeartbeatJobResponse) Reset() {
 	*x = HeartbeatJobResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5358,7 +5219,7 @@ func (x *HeartbeatJobResponse) String() string {
 func (*HeartbeatJobResponse) ProtoMessage() {}
 
 func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5371,7 +5232,7 @@ func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HeartbeatJobResponse) GetStatus() string {
@@ -5426,7 +5287,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5438,7 +5299,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5451,7 +5312,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *HeartbeatResponse) GetJobs() map[string]*HeartbeatJobResponse {
@@ -5495,7 +5356,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5507,7 +5368,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5520,7 +5381,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SubscribeRequest) GetQueues() []string {
@@ -5595,7 +5456,7 @@ type SubscribeEvent struct {
 
 func (x *SubscribeEvent) Reset() {
 	*x = SubscribeEvent{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5607,7 +5468,7 @@ func (x *SubscribeEvent) String() string {
 func (*SubscribeEvent) ProtoMessage() {}
 
 func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5620,7 +5481,7 @@ func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEvent.ProtoReflect.Descriptor instead.
 func (*SubscribeEvent) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SubscribeEvent) GetSeq() uint64 {
@@ -5709,7 +5570,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5721,7 +5582,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5734,7 +5595,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
 }
 
 // A server's version and limits.
@@ -5759,7 +5620,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5771,7 +5632,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5784,7 +5645,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *GetServerInfoResponse) GetServerVersion() string {
@@ -5839,7 +5700,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5851,7 +5712,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5864,7 +5725,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ErrorDetail) GetReason() string {
@@ -5901,7 +5762,7 @@ type JobBatch struct {
 
 func (x *JobBatch) Reset() {
 	*x = JobBatch{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5913,7 +5774,7 @@ func (x *JobBatch) String() string {
 func (*JobBatch) ProtoMessage() {}
 
 func (x *JobBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5926,7 +5787,7 @@ func (x *JobBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBatch.ProtoReflect.Descriptor instead.
 func (*JobBatch) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *JobBatch) GetId() string {
@@ -5962,7 +5823,7 @@ type BatchCounts struct {
 
 func (x *BatchCounts) Reset() {
 	*x = BatchCounts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[49]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5974,7 +5835,7 @@ func (x *BatchCounts) String() string {
 func (*BatchCounts) ProtoMessage() {}
 
 func (x *BatchCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[49]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5987,7 +5848,7 @@ func (x *BatchCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCounts.ProtoReflect.Descriptor instead.
 func (*BatchCounts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *BatchCounts) GetTotal() uint32 {
@@ -6074,7 +5935,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMsB\x0e\n" +
-	"\f_max_retries\"\xb1\x11\n" +
+	"\f_max_retries\"\x99\x10\n" +
 	"\x0eEnqueueRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x05queue\x12.\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x12+\n" +
@@ -6098,9 +5959,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"scheduleId\x125\n" +
 	"\x10schedule_slot_ms\x18\x82\x01 \x01(\x04B\n" +
 	"\x8a\xb5\x18\x06 \x012\x02msR\x0escheduleSlotMs\x12,\n" +
-	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x122\n" +
-	"\x10imported_lineage\x18\x8b\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x0fimportedLineage\x124\n" +
-	"\x11imported_workflow\x18\xaf\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x10importedWorkflow\x12<\n" +
+	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x12<\n" +
 	"\vcallback_of\x18\xb0\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"callbackOf\x124\n" +
 	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12$\n" +
@@ -6123,20 +5982,13 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\x0eidempotencyKey\x12.\n" +
 	"\fcallback_url\x18\x84\x01 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\x80\x10\x98\x01\x04R\vcallbackUrl\x12!\n" +
-	"\acreator\x18\x91\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\acreator\x12,\n" +
-	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending\x12?\n" +
+	"\acreator\x18\x91\x01 \x01(\tB\x06\x8a\xb5\x18\x02`@R\acreator\x12?\n" +
 	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies\x12+\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12L\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B'\x8a\xb5\x18#2\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00p\x99\x94A\xaa\x02\n" +
 	"time_limitR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
 	"\f_max_retriesB\r\n" +
-	"\v_chain_step\"\xcd\x01\n" +
-	"\tJobEnding\x12;\n" +
-	"\x05state\x18\x01 \x01(\tB%\x8a\xb5\x18!X\x01\x8a\x01\tcompleted\x8a\x01\x04dead\x8a\x01\tcancelledR\x05state\x12,\n" +
-	"\vresult_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\n" +
-	"resultJson\x12\"\n" +
-	"\x05error\x18\x03 \x01(\tB\f\x8a\xb5\x18\b\xb8\x01\x01\xd0\x01\x80\x80\x04R\x05error\x12)\n" +
-	"\battempts\x18\x04 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\battempts:\x06\x9a\xb5\x18\x02\b\x01\"\x93\x02\n" +
+	"\v_chain_step\"\x93\x02\n" +
 	"\x0fEnqueueResponse\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
@@ -6358,7 +6210,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x18\n" +
 	"\apattern\x18\x02 \x01(\tR\apattern\x12\x16\n" +
 	"\x06weight\x18\x03 \x01(\rR\x06weight\x12\x18\n" +
-	"\aexclude\x18\x04 \x01(\bR\aexclude:\x06\x9a\xb5\x18\x02\b\x01\"\xd0\x0e\n" +
+	"\aexclude\x18\x04 \x01(\bR\aexclude:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\r\n" +
 	"\x14LifecycleEnqueueItem\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12+\n" +
 	"\fpayload_json\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\b\x018\x01R\vpayloadJson\x12+\n" +
@@ -6387,9 +6239,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"scheduleId\x125\n" +
 	"\x10schedule_slot_ms\x18\x82\x01 \x01(\x04B\n" +
 	"\x8a\xb5\x18\x06 \x012\x02msR\x0escheduleSlotMs\x12,\n" +
-	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x122\n" +
-	"\x10imported_lineage\x18\x8b\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x0fimportedLineage\x124\n" +
-	"\x11imported_workflow\x18\xaf\x01 \x01(\fB\x06\x8a\xb5\x18\x02 \x01R\x10importedWorkflow\x12<\n" +
+	"\rimported_hold\x18\x8a\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\fimportedHold\x12<\n" +
 	"\vcallback_of\x18\xb0\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"callbackOf\x124\n" +
 	"\x11idempotency_fixed\x18\xb1\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x10idempotencyFixed\x12$\n" +
@@ -6406,8 +6256,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\bdelay_ms\x18z \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\adelayMs\x12(\n" +
 	"\x0fidempotency_key\x18\x83\x01 \x01(\tR\x0eidempotencyKey\x12\"\n" +
 	"\fcallback_url\x18\x84\x01 \x01(\tR\vcallbackUrl\x12\x19\n" +
-	"\acreator\x18\x91\x01 \x01(\tR\acreator\x12,\n" +
-	"\x06ending\x18\x85\x01 \x01(\v2\x13.corvo.v1.JobEndingR\x06ending\x12?\n" +
+	"\acreator\x18\x91\x01 \x01(\tR\acreator\x12?\n" +
 	"\x1bignore_missing_dependencies\x18\x89\x01 \x01(\bR\x19ignoreMissingDependencies\x12+\n" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowB\x06\x8a\xb5\x18\x02P\x01R\x04flow\x12-\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs:\x06\x9a\xb5\x18\x02\b\x01B\x0e\n" +
@@ -6587,14 +6436,13 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\tsucceeded\x18\x02 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\tsucceeded\x12\x1e\n" +
 	"\x06failed\x18\x03 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\x06failed\x12$\n" +
 	"\tcancelled\x18\x04 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\x12 \n" +
-	"\adeleted\x18\x05 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted:\x06\x9a\xb5\x18\x02\b\x01*\xe0\x01\n" +
+	"\adeleted\x18\x05 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted:\x06\x9a\xb5\x18\x02\b\x01*\xc5\x01\n" +
 	"\x0eEnqueueOutcome\x12\x1f\n" +
 	"\x1bENQUEUE_OUTCOME_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17ENQUEUE_OUTCOME_PENDING\x10\x01\x12\x1d\n" +
 	"\x19ENQUEUE_OUTCOME_SCHEDULED\x10\x02\x12\x1d\n" +
 	"\x19ENQUEUE_OUTCOME_DUPLICATE\x10\x03\x12\x1b\n" +
-	"\x17ENQUEUE_OUTCOME_REFUSED\x10\x04\x12\x19\n" +
-	"\x15ENQUEUE_OUTCOME_ENDED\x10\x05\x12\x1a\n" +
+	"\x17ENQUEUE_OUTCOME_REFUSED\x10\x04\x12\x1a\n" +
 	"\x16ENQUEUE_OUTCOME_MERGED\x10\x06*\xff\x01\n" +
 	"\n" +
 	"AckOutcome\x12\x1b\n" +
@@ -6652,7 +6500,7 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
@@ -6662,55 +6510,54 @@ var file_corvo_v1_worker_proto_goTypes = []any{
 	(*ChainStep)(nil),               // 5: corvo.v1.ChainStep
 	(*JobOptions)(nil),              // 6: corvo.v1.JobOptions
 	(*EnqueueRequest)(nil),          // 7: corvo.v1.EnqueueRequest
-	(*JobEnding)(nil),               // 8: corvo.v1.JobEnding
-	(*EnqueueResponse)(nil),         // 9: corvo.v1.EnqueueResponse
-	(*EnqueueBatchRequest)(nil),     // 10: corvo.v1.EnqueueBatchRequest
-	(*BatchCallback)(nil),           // 11: corvo.v1.BatchCallback
-	(*EnqueueBatchResponse)(nil),    // 12: corvo.v1.EnqueueBatchResponse
-	(*EnqueuedJob)(nil),             // 13: corvo.v1.EnqueuedJob
-	(*EnqueueWebhookRequest)(nil),   // 14: corvo.v1.EnqueueWebhookRequest
-	(*EnqueueWebhookResponse)(nil),  // 15: corvo.v1.EnqueueWebhookResponse
-	(*FetchRequest)(nil),            // 16: corvo.v1.FetchRequest
-	(*FetchResponse)(nil),           // 17: corvo.v1.FetchResponse
-	(*FetchBatchRequest)(nil),       // 18: corvo.v1.FetchBatchRequest
-	(*FetchBatchJob)(nil),           // 19: corvo.v1.FetchBatchJob
-	(*FetchBatchResponse)(nil),      // 20: corvo.v1.FetchBatchResponse
-	(*UsageReport)(nil),             // 21: corvo.v1.UsageReport
-	(*AckRequest)(nil),              // 22: corvo.v1.AckRequest
-	(*JobArtifact)(nil),             // 23: corvo.v1.JobArtifact
-	(*AckResponse)(nil),             // 24: corvo.v1.AckResponse
-	(*AckBatchItem)(nil),            // 25: corvo.v1.AckBatchItem
-	(*AckBatchRequest)(nil),         // 26: corvo.v1.AckBatchRequest
-	(*AckBatchResponse)(nil),        // 27: corvo.v1.AckBatchResponse
-	(*LifecycleStreamRequest)(nil),  // 28: corvo.v1.LifecycleStreamRequest
-	(*QueueSet)(nil),                // 29: corvo.v1.QueueSet
-	(*QueueSelector)(nil),           // 30: corvo.v1.QueueSelector
-	(*LifecycleEnqueueItem)(nil),    // 31: corvo.v1.LifecycleEnqueueItem
-	(*LifecycleStreamResponse)(nil), // 32: corvo.v1.LifecycleStreamResponse
-	(*FrameError)(nil),              // 33: corvo.v1.FrameError
-	(*FailRequest)(nil),             // 34: corvo.v1.FailRequest
-	(*FailResponse)(nil),            // 35: corvo.v1.FailResponse
-	(*CommitRequest)(nil),           // 36: corvo.v1.CommitRequest
-	(*CommitResponse)(nil),          // 37: corvo.v1.CommitResponse
-	(*ReleaseRequest)(nil),          // 38: corvo.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),         // 39: corvo.v1.ReleaseResponse
-	(*HeartbeatJobUpdate)(nil),      // 40: corvo.v1.HeartbeatJobUpdate
-	(*WorkerFacts)(nil),             // 41: corvo.v1.WorkerFacts
-	(*HeartbeatRequest)(nil),        // 42: corvo.v1.HeartbeatRequest
-	(*HeartbeatJobResponse)(nil),    // 43: corvo.v1.HeartbeatJobResponse
-	(*HeartbeatResponse)(nil),       // 44: corvo.v1.HeartbeatResponse
-	(*SubscribeRequest)(nil),        // 45: corvo.v1.SubscribeRequest
-	(*SubscribeEvent)(nil),          // 46: corvo.v1.SubscribeEvent
-	(*GetServerInfoRequest)(nil),    // 47: corvo.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),   // 48: corvo.v1.GetServerInfoResponse
-	(*ErrorDetail)(nil),             // 49: corvo.v1.ErrorDetail
-	(*JobBatch)(nil),                // 50: corvo.v1.JobBatch
-	(*BatchCounts)(nil),             // 51: corvo.v1.BatchCounts
-	nil,                             // 52: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 53: corvo.v1.HeartbeatResponse.JobsEntry
-	(*Flow)(nil),                    // 54: corvo.v1.Flow
-	(*timestamppb.Timestamp)(nil),   // 55: google.protobuf.Timestamp
-	(*LimitReport)(nil),             // 56: corvo.v1.LimitReport
+	(*EnqueueResponse)(nil),         // 8: corvo.v1.EnqueueResponse
+	(*EnqueueBatchRequest)(nil),     // 9: corvo.v1.EnqueueBatchRequest
+	(*BatchCallback)(nil),           // 10: corvo.v1.BatchCallback
+	(*EnqueueBatchResponse)(nil),    // 11: corvo.v1.EnqueueBatchResponse
+	(*EnqueuedJob)(nil),             // 12: corvo.v1.EnqueuedJob
+	(*EnqueueWebhookRequest)(nil),   // 13: corvo.v1.EnqueueWebhookRequest
+	(*EnqueueWebhookResponse)(nil),  // 14: corvo.v1.EnqueueWebhookResponse
+	(*FetchRequest)(nil),            // 15: corvo.v1.FetchRequest
+	(*FetchResponse)(nil),           // 16: corvo.v1.FetchResponse
+	(*FetchBatchRequest)(nil),       // 17: corvo.v1.FetchBatchRequest
+	(*FetchBatchJob)(nil),           // 18: corvo.v1.FetchBatchJob
+	(*FetchBatchResponse)(nil),      // 19: corvo.v1.FetchBatchResponse
+	(*UsageReport)(nil),             // 20: corvo.v1.UsageReport
+	(*AckRequest)(nil),              // 21: corvo.v1.AckRequest
+	(*JobArtifact)(nil),             // 22: corvo.v1.JobArtifact
+	(*AckResponse)(nil),             // 23: corvo.v1.AckResponse
+	(*AckBatchItem)(nil),            // 24: corvo.v1.AckBatchItem
+	(*AckBatchRequest)(nil),         // 25: corvo.v1.AckBatchRequest
+	(*AckBatchResponse)(nil),        // 26: corvo.v1.AckBatchResponse
+	(*LifecycleStreamRequest)(nil),  // 27: corvo.v1.LifecycleStreamRequest
+	(*QueueSet)(nil),                // 28: corvo.v1.QueueSet
+	(*QueueSelector)(nil),           // 29: corvo.v1.QueueSelector
+	(*LifecycleEnqueueItem)(nil),    // 30: corvo.v1.LifecycleEnqueueItem
+	(*LifecycleStreamResponse)(nil), // 31: corvo.v1.LifecycleStreamResponse
+	(*FrameError)(nil),              // 32: corvo.v1.FrameError
+	(*FailRequest)(nil),             // 33: corvo.v1.FailRequest
+	(*FailResponse)(nil),            // 34: corvo.v1.FailResponse
+	(*CommitRequest)(nil),           // 35: corvo.v1.CommitRequest
+	(*CommitResponse)(nil),          // 36: corvo.v1.CommitResponse
+	(*ReleaseRequest)(nil),          // 37: corvo.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 38: corvo.v1.ReleaseResponse
+	(*HeartbeatJobUpdate)(nil),      // 39: corvo.v1.HeartbeatJobUpdate
+	(*WorkerFacts)(nil),             // 40: corvo.v1.WorkerFacts
+	(*HeartbeatRequest)(nil),        // 41: corvo.v1.HeartbeatRequest
+	(*HeartbeatJobResponse)(nil),    // 42: corvo.v1.HeartbeatJobResponse
+	(*HeartbeatResponse)(nil),       // 43: corvo.v1.HeartbeatResponse
+	(*SubscribeRequest)(nil),        // 44: corvo.v1.SubscribeRequest
+	(*SubscribeEvent)(nil),          // 45: corvo.v1.SubscribeEvent
+	(*GetServerInfoRequest)(nil),    // 46: corvo.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),   // 47: corvo.v1.GetServerInfoResponse
+	(*ErrorDetail)(nil),             // 48: corvo.v1.ErrorDetail
+	(*JobBatch)(nil),                // 49: corvo.v1.JobBatch
+	(*BatchCounts)(nil),             // 50: corvo.v1.BatchCounts
+	nil,                             // 51: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 52: corvo.v1.HeartbeatResponse.JobsEntry
+	(*Flow)(nil),                    // 53: corvo.v1.Flow
+	(*timestamppb.Timestamp)(nil),   // 54: google.protobuf.Timestamp
+	(*LimitReport)(nil),             // 55: corvo.v1.LimitReport
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
 	5,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
@@ -6718,101 +6565,99 @@ var file_corvo_v1_worker_proto_depIdxs = []int32{
 	5,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
 	6,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
 	2,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
-	54, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
+	53, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
 	2,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	55, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	50, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
+	54, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	49, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
 	4,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	8,  // 10: corvo.v1.EnqueueRequest.ending:type_name -> corvo.v1.JobEnding
-	54, // 11: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
-	13, // 12: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
-	7,  // 13: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	11, // 14: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
-	6,  // 15: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
-	13, // 16: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
-	0,  // 17: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	55, // 18: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	3,  // 19: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	54, // 20: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
-	50, // 21: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
-	3,  // 22: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	54, // 23: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
-	50, // 24: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
-	19, // 25: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	21, // 26: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
-	23, // 27: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	56, // 28: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
-	21, // 29: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
-	23, // 30: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
-	56, // 31: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
-	25, // 32: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
-	1,  // 33: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	25, // 34: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	31, // 35: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
-	29, // 36: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
-	30, // 37: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
-	2,  // 38: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
-	55, // 39: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
-	50, // 40: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
-	4,  // 41: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
-	8,  // 42: corvo.v1.LifecycleEnqueueItem.ending:type_name -> corvo.v1.JobEnding
-	54, // 43: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
-	19, // 44: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 45: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 46: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	33, // 47: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
-	33, // 48: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
-	33, // 49: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
-	33, // 50: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
-	56, // 51: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
-	55, // 52: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	21, // 53: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
-	7,  // 54: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	56, // 55: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
-	0,  // 56: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	56, // 57: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
-	21, // 58: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	52, // 59: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	41, // 60: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	55, // 61: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	53, // 62: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	55, // 63: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	51, // 64: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
-	40, // 65: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	43, // 66: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	7,  // 67: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	10, // 68: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	14, // 69: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	16, // 70: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	18, // 71: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	22, // 72: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	26, // 73: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	34, // 74: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	36, // 75: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
-	38, // 76: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	42, // 77: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	28, // 78: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	45, // 79: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	47, // 80: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	9,  // 81: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	12, // 82: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	15, // 83: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	17, // 84: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	20, // 85: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	24, // 86: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	27, // 87: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	35, // 88: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	37, // 89: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
-	39, // 90: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	44, // 91: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	32, // 92: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	46, // 93: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	48, // 94: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	81, // [81:95] is the sub-list for method output_type
-	67, // [67:81] is the sub-list for method input_type
-	67, // [67:67] is the sub-list for extension type_name
-	67, // [67:67] is the sub-list for extension extendee
-	0,  // [0:67] is the sub-list for field type_name
+	53, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
+	12, // 11: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
+	7,  // 12: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	10, // 13: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
+	6,  // 14: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
+	12, // 15: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
+	0,  // 16: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	54, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	3,  // 18: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
+	53, // 19: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
+	49, // 20: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
+	3,  // 21: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
+	53, // 22: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
+	49, // 23: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
+	18, // 24: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	20, // 25: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
+	22, // 26: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	55, // 27: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
+	20, // 28: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
+	22, // 29: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
+	55, // 30: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
+	24, // 31: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
+	1,  // 32: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	24, // 33: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
+	30, // 34: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
+	28, // 35: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
+	29, // 36: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
+	2,  // 37: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
+	54, // 38: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
+	49, // 39: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
+	4,  // 40: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
+	53, // 41: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
+	18, // 42: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 43: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 44: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	32, // 45: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
+	32, // 46: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
+	32, // 47: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
+	32, // 48: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
+	55, // 49: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
+	54, // 50: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	20, // 51: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
+	7,  // 52: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	55, // 53: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
+	0,  // 54: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	55, // 55: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
+	20, // 56: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	51, // 57: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	40, // 58: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	54, // 59: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	52, // 60: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	54, // 61: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	50, // 62: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	39, // 63: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	42, // 64: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	7,  // 65: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	9,  // 66: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	13, // 67: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	15, // 68: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	17, // 69: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	21, // 70: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	25, // 71: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	33, // 72: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	35, // 73: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
+	37, // 74: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	41, // 75: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	27, // 76: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	44, // 77: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	46, // 78: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	8,  // 79: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	11, // 80: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	14, // 81: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	16, // 82: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	19, // 83: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	23, // 84: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	26, // 85: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	34, // 86: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	36, // 87: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
+	38, // 88: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	43, // 89: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	31, // 90: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	45, // 91: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	47, // 92: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	79, // [79:93] is the sub-list for method output_type
+	65, // [65:79] is the sub-list for method input_type
+	65, // [65:65] is the sub-list for extension type_name
+	65, // [65:65] is the sub-list for extension extendee
+	0,  // [0:65] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -6823,19 +6668,19 @@ func file_corvo_v1_worker_proto_init() {
 	file_corvo_v1_flow_proto_init()
 	file_corvo_v1_worker_proto_msgTypes[4].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[5].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[12].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[16].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[26].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[11].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[15].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[25].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[28].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[29].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[30].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[32].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[31].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   52,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

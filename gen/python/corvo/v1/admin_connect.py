@@ -72,8 +72,8 @@ class AdminService(Protocol):
     async def import_jobs(self, request: ImportJobsRequest, ctx: RequestContext[ImportJobsRequest, ImportJobsResponse], /) -> ImportJobsResponse:
         """
         Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-        existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
-        `POST /api/v1/admin/restore`.
+        existing jobs are not affected. If a job has steps, signals, a parent step or an unmet dependency, the request fails
+        before it adds anything, unless you set `skip_workflows`. Over REST, use `POST /api/v1/admin/restore`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -301,8 +301,8 @@ class AdminServiceClient(ConnectClient):
     ) -> ImportJobsResponse:
         """
         Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-        existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
-        `POST /api/v1/admin/restore`.
+        existing jobs are not affected. If a job has steps, signals, a parent step or an unmet dependency, the request fails
+        before it adds anything, unless you set `skip_workflows`. Over REST, use `POST /api/v1/admin/restore`.
         """
         return await self.execute_unary(
             request=request,
@@ -404,8 +404,8 @@ class AdminServiceSync(Protocol):
     def import_jobs(self, request: ImportJobsRequest, ctx: RequestContext[ImportJobsRequest, ImportJobsResponse], /) -> ImportJobsResponse:
         """
         Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-        existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
-        `POST /api/v1/admin/restore`.
+        existing jobs are not affected. If a job has steps, signals, a parent step or an unmet dependency, the request fails
+        before it adds anything, unless you set `skip_workflows`. Over REST, use `POST /api/v1/admin/restore`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -631,8 +631,8 @@ class AdminServiceClientSync(ConnectClientSync):
     ) -> ImportJobsResponse:
         """
         Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-        existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
-        `POST /api/v1/admin/restore`.
+        existing jobs are not affected. If a job has steps, signals, a parent step or an unmet dependency, the request fails
+        before it adds anything, unless you set `skip_workflows`. Over REST, use `POST /api/v1/admin/restore`.
         """
         return self.execute_unary(
             request=request,

@@ -63,12 +63,14 @@ class ImportJobsRequest(_message.Message):
     DATA_FIELD_NUMBER: _ClassVar[int]
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
+    SKIP_WORKFLOWS_FIELD_NUMBER: _ClassVar[int]
     VALIDATE_ONLY_FIELD_NUMBER: _ClassVar[int]
     data: bytes
     namespace: str
     state: _containers.RepeatedScalarFieldContainer[str]
+    skip_workflows: bool
     validate_only: bool
-    def __init__(self, data: _Optional[bytes] = ..., namespace: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., validate_only: _Optional[bool] = ...) -> None: ...
+    def __init__(self, data: _Optional[bytes] = ..., namespace: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., skip_workflows: _Optional[bool] = ..., validate_only: _Optional[bool] = ...) -> None: ...
 
 class ImportJobsResponse(_message.Message):
     __slots__ = ()
@@ -76,11 +78,13 @@ class ImportJobsResponse(_message.Message):
     NAMESPACE_FIELD_NUMBER: _ClassVar[int]
     SKIPPED_JOBS_FIELD_NUMBER: _ClassVar[int]
     WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    SKIPPED_WORKFLOW_JOBS_FIELD_NUMBER: _ClassVar[int]
     restored_jobs: int
     namespace: str
     skipped_jobs: int
     warnings: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, restored_jobs: _Optional[int] = ..., namespace: _Optional[str] = ..., skipped_jobs: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ...) -> None: ...
+    skipped_workflow_jobs: int
+    def __init__(self, restored_jobs: _Optional[int] = ..., namespace: _Optional[str] = ..., skipped_jobs: _Optional[int] = ..., warnings: _Optional[_Iterable[str]] = ..., skipped_workflow_jobs: _Optional[int] = ...) -> None: ...
 
 class PurgeJobsRequest(_message.Message):
     __slots__ = ()

@@ -105,8 +105,8 @@ class AdminServiceServicer:
 
     def ImportJobs(self, request, context):
         """Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-        existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
-        `POST /api/v1/admin/restore`.
+        existing jobs are not affected. If a job has steps, signals, a parent step or an unmet dependency, the request fails
+        before it adds anything, unless you set `skip_workflows`. Over REST, use `POST /api/v1/admin/restore`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')

@@ -21,7 +21,7 @@ from connectrpc.protocol import ProtocolType
 from connectrpc.server import ConnectASGIApplication, ConnectWSGIApplication, DEFAULT_READ_MAX_BYTES, Endpoint, EndpointSync
 from pyqwest import Client, SyncClient
 
-from .batch_pb2 import CreateBatchRequest, CreateBatchResponse, GetBatchRequest, GetBatchResponse, GetChainRequest, GetChainResponse, GetChildrenRequest, GetChildrenResponse, GetDependenciesRequest, GetDependenciesResponse, ListBatchesRequest, ListBatchesResponse, ListChainsRequest, ListChainsResponse, SealBatchRequest, SealBatchResponse
+from .batch_pb2 import CreateBatchRequest, CreateBatchResponse, GetBatchRequest, GetBatchResponse, GetChainRequest, GetChainResponse, GetChildrenRequest, GetChildrenResponse, GetDependenciesRequest, GetDependenciesResponse, ListBatchesRequest, ListBatchesResponse, SealBatchRequest, SealBatchResponse
 
 if TYPE_CHECKING:
     from collections.abc import AsyncGenerator, Iterable, Mapping
@@ -72,12 +72,6 @@ class BatchService(Protocol):
     async def get_chain(self, request: GetChainRequest, ctx: RequestContext[GetChainRequest, GetChainResponse], /) -> GetChainResponse:
         """
         Returns a chain with its state and the jobs of its steps.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
-    async def list_chains(self, request: ListChainsRequest, ctx: RequestContext[ListChainsRequest, ListChainsResponse], /) -> ListChainsResponse:
-        """
-        Returns a page of chains, newest first.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -162,17 +156,6 @@ class BatchServiceASGIApplication(ConnectASGIApplication[BatchService]):
                         stream_type=StreamType.UNARY,
                     ),
                     function=svc.get_chain,
-                ),
-                "/corvo.v1.BatchService/ListChains": Endpoint.unary(
-                    method=MethodInfo(
-                        name="ListChains",
-                        service_name="corvo.v1.BatchService",
-                        input=ListChainsRequest,
-                        output=ListChainsResponse,
-                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
-                        stream_type=StreamType.UNARY,
-                    ),
-                    function=svc.list_chains,
                 ),
                 "/corvo.v1.BatchService/GetDependencies": Endpoint.unary(
                     method=MethodInfo(
@@ -362,31 +345,6 @@ class BatchServiceClient(ConnectClient):
             timeout_ms=timeout_ms,
             use_get=use_get,
         )
-    async def list_chains(
-        self,
-        request: ListChainsRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-        use_get: bool = False,
-    ) -> ListChainsResponse:
-        """
-        Returns a page of chains, newest first.
-        """
-        return await self.execute_unary(
-            request=request,
-            method=MethodInfo(
-                name="ListChains",
-                service_name="corvo.v1.BatchService",
-                input=ListChainsRequest,
-                output=ListChainsResponse,
-                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
-                stream_type=StreamType.UNARY,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-            use_get=use_get,
-        )
     async def get_dependencies(
         self,
         request: GetDependenciesRequest,
@@ -477,12 +435,6 @@ class BatchServiceSync(Protocol):
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
-    def list_chains(self, request: ListChainsRequest, ctx: RequestContext[ListChainsRequest, ListChainsResponse], /) -> ListChainsResponse:
-        """
-        Returns a page of chains, newest first.
-        """
-        raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
-
     def get_dependencies(self, request: GetDependenciesRequest, ctx: RequestContext[GetDependenciesRequest, GetDependenciesResponse], /) -> GetDependenciesResponse:
         """
         Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND` if the
@@ -562,17 +514,6 @@ class BatchServiceWSGIApplication(ConnectWSGIApplication):
                         stream_type=StreamType.UNARY,
                     ),
                     function=service.get_chain,
-                ),
-                "/corvo.v1.BatchService/ListChains": EndpointSync.unary(
-                    method=MethodInfo(
-                        name="ListChains",
-                        service_name="corvo.v1.BatchService",
-                        input=ListChainsRequest,
-                        output=ListChainsResponse,
-                        idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
-                        stream_type=StreamType.UNARY,
-                    ),
-                    function=service.list_chains,
                 ),
                 "/corvo.v1.BatchService/GetDependencies": EndpointSync.unary(
                     method=MethodInfo(
@@ -755,31 +696,6 @@ class BatchServiceClientSync(ConnectClientSync):
                 service_name="corvo.v1.BatchService",
                 input=GetChainRequest,
                 output=GetChainResponse,
-                idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
-                stream_type=StreamType.UNARY,
-            ),
-            headers=headers,
-            timeout_ms=timeout_ms,
-            use_get=use_get,
-        )
-    def list_chains(
-        self,
-        request: ListChainsRequest,
-        *,
-        headers: Headers | Mapping[str, str] | None = None, 
-        timeout_ms: int | None = None,
-        use_get: bool = False,
-    ) -> ListChainsResponse:
-        """
-        Returns a page of chains, newest first.
-        """
-        return self.execute_unary(
-            request=request,
-            method=MethodInfo(
-                name="ListChains",
-                service_name="corvo.v1.BatchService",
-                input=ListChainsRequest,
-                output=ListChainsResponse,
                 idempotency_level=IdempotencyLevel.NO_SIDE_EFFECTS,
                 stream_type=StreamType.UNARY,
             ),

@@ -176,28 +176,6 @@ class ChainStepInfo(_message.Message):
     job_id: str
     def __init__(self, queue: _Optional[str] = ..., job_id: _Optional[str] = ...) -> None: ...
 
-class ListChainsRequest(_message.Message):
-    __slots__ = ()
-    LIMIT_FIELD_NUMBER: _ClassVar[int]
-    CURSOR_FIELD_NUMBER: _ClassVar[int]
-    STATE_FIELD_NUMBER: _ClassVar[int]
-    MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
-    limit: int
-    cursor: str
-    state: str
-    min_index: int
-    def __init__(self, limit: _Optional[int] = ..., cursor: _Optional[str] = ..., state: _Optional[str] = ..., min_index: _Optional[int] = ...) -> None: ...
-
-class ListChainsResponse(_message.Message):
-    __slots__ = ()
-    CHAINS_FIELD_NUMBER: _ClassVar[int]
-    CURSOR_FIELD_NUMBER: _ClassVar[int]
-    LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
-    chains: _containers.RepeatedCompositeFieldContainer[ChainInfo]
-    cursor: str
-    log_index: int
-    def __init__(self, chains: _Optional[_Iterable[_Union[ChainInfo, _Mapping]]] = ..., cursor: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
-
 class GetDependenciesRequest(_message.Message):
     __slots__ = ()
     JOB_ID_FIELD_NUMBER: _ClassVar[int]

@@ -61,11 +61,6 @@ class BatchServiceStub:
                 request_serializer=corvo_dot_v1_dot_batch__pb2.GetChainRequest.SerializeToString,
                 response_deserializer=corvo_dot_v1_dot_batch__pb2.GetChainResponse.FromString,
                 _registered_method=True)
-        self.ListChains = channel.unary_unary(
-                '/corvo.v1.BatchService/ListChains',
-                request_serializer=corvo_dot_v1_dot_batch__pb2.ListChainsRequest.SerializeToString,
-                response_deserializer=corvo_dot_v1_dot_batch__pb2.ListChainsResponse.FromString,
-                _registered_method=True)
         self.GetDependencies = channel.unary_unary(
                 '/corvo.v1.BatchService/GetDependencies',
                 request_serializer=corvo_dot_v1_dot_batch__pb2.GetDependenciesRequest.SerializeToString,
@@ -121,13 +116,6 @@ class BatchServiceServicer:
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def ListChains(self, request, context):
-        """Returns a page of chains, newest first.
-        """
-        context.set_code(grpc.StatusCode.UNIMPLEMENTED)
-        context.set_details('Method not implemented!')
-        raise NotImplementedError('Method not implemented!')
-
     def GetDependencies(self, request, context):
         """Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND` if the
         job does not exist.
@@ -170,11 +158,6 @@ def add_BatchServiceServicer_to_server(servicer, server):
                     servicer.GetChain,
                     request_deserializer=corvo_dot_v1_dot_batch__pb2.GetChainRequest.FromString,
                     response_serializer=corvo_dot_v1_dot_batch__pb2.GetChainResponse.SerializeToString,
-            ),
-            'ListChains': grpc.unary_unary_rpc_method_handler(
-                    servicer.ListChains,
-                    request_deserializer=corvo_dot_v1_dot_batch__pb2.ListChainsRequest.FromString,
-                    response_serializer=corvo_dot_v1_dot_batch__pb2.ListChainsResponse.SerializeToString,
             ),
             'GetDependencies': grpc.unary_unary_rpc_method_handler(
                     servicer.GetDependencies,
@@ -324,33 +307,6 @@ class BatchService:
             '/corvo.v1.BatchService/GetChain',
             corvo_dot_v1_dot_batch__pb2.GetChainRequest.SerializeToString,
             corvo_dot_v1_dot_batch__pb2.GetChainResponse.FromString,
-            options,
-            channel_credentials,
-            insecure,
-            call_credentials,
-            compression,
-            wait_for_ready,
-            timeout,
-            metadata,
-            _registered_method=True)
-
-    @staticmethod
-    def ListChains(request,
-            target,
-            options=(),
-            channel_credentials=None,
-            call_credentials=None,
-            insecure=False,
-            compression=None,
-            wait_for_ready=None,
-            timeout=None,
-            metadata=None):
-        return grpc.experimental.unary_unary(
-            request,
-            target,
-            '/corvo.v1.BatchService/ListChains',
-            corvo_dot_v1_dot_batch__pb2.ListChainsRequest.SerializeToString,
-            corvo_dot_v1_dot_batch__pb2.ListChainsResponse.FromString,
             options,
             channel_credentials,
             insecure,

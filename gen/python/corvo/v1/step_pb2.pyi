@@ -117,7 +117,6 @@ class StepRecord(_message.Message):
     BLOCKS_ROLLBACK_FIELD_NUMBER: _ClassVar[int]
     CHILD_CHECKED_VERSION_FIELD_NUMBER: _ClassVar[int]
     CHILD_HAS_UNDOS_FIELD_NUMBER: _ClassVar[int]
-    CHILD_NOT_IMPORTED_FIELD_NUMBER: _ClassVar[int]
     CHILD_UNDONE_FIELD_NUMBER: _ClassVar[int]
     name: str
     kind: StepKind
@@ -160,9 +159,8 @@ class StepRecord(_message.Message):
     blocks_rollback: bool
     child_checked_version: int
     child_has_undos: bool
-    child_not_imported: bool
     child_undone: bool
-    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ..., child_undo_unfinished: _Optional[bool] = ..., undo_key: _Optional[str] = ..., undo_version: _Optional[int] = ..., blocks_rollback: _Optional[bool] = ..., child_checked_version: _Optional[int] = ..., child_has_undos: _Optional[bool] = ..., child_not_imported: _Optional[bool] = ..., child_undone: _Optional[bool] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., kind: _Optional[_Union[StepKind, str]] = ..., state: _Optional[_Union[StepState, str]] = ..., result_json: _Optional[str] = ..., error: _Optional[str] = ..., error_reason: _Optional[str] = ..., after_version: _Optional[int] = ..., created_version: _Optional[int] = ..., finished_version: _Optional[int] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., finished_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt: _Optional[int] = ..., signals: _Optional[_Iterable[str]] = ..., steps: _Optional[_Iterable[str]] = ..., question: _Optional[str] = ..., deadline: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., trigger: _Optional[_Union[WaitTrigger, str]] = ..., trigger_name: _Optional[str] = ..., approved: _Optional[bool] = ..., actor: _Optional[str] = ..., note: _Optional[str] = ..., child_job_id: _Optional[str] = ..., detached: _Optional[bool] = ..., usage: _Optional[_Union[_worker_pb2.UsageReport, _Mapping]] = ..., reserved_usd: _Optional[float] = ..., cost_estimated: _Optional[bool] = ..., hold_id: _Optional[str] = ..., handled_version: _Optional[int] = ..., received_version: _Optional[int] = ..., fingerprint: _Optional[str] = ..., failures: _Optional[int] = ..., max_attempts: _Optional[int] = ..., inserted: _Optional[bool] = ..., skipped_signals: _Optional[int] = ..., uncancellable: _Optional[bool] = ..., child_undo_unfinished: _Optional[bool] = ..., undo_key: _Optional[str] = ..., undo_version: _Optional[int] = ..., blocks_rollback: _Optional[bool] = ..., child_checked_version: _Optional[int] = ..., child_has_undos: _Optional[bool] = ..., child_undone: _Optional[bool] = ...) -> None: ...
 
 class StepWrite(_message.Message):
     __slots__ = ()
@@ -346,7 +344,6 @@ class ListStepsResponse(_message.Message):
     RESTARTED_FIELD_NUMBER: _ClassVar[int]
     UNREAD_SIGNALS_FIELD_NUMBER: _ClassVar[int]
     GENERATIONS_FIELD_NUMBER: _ClassVar[int]
-    KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     steps: _containers.RepeatedCompositeFieldContainer[StepRecord]
     cursor: str
@@ -355,9 +352,8 @@ class ListStepsResponse(_message.Message):
     restarted: bool
     unread_signals: _containers.RepeatedCompositeFieldContainer[UnreadSignal]
     generations: _containers.ScalarMap[str, int]
-    key_prefix: str
     log_index: int
-    def __init__(self, steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., restarted: _Optional[bool] = ..., unread_signals: _Optional[_Iterable[_Union[UnreadSignal, _Mapping]]] = ..., generations: _Optional[_Mapping[str, int]] = ..., key_prefix: _Optional[str] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, steps: _Optional[_Iterable[_Union[StepRecord, _Mapping]]] = ..., cursor: _Optional[str] = ..., version: _Optional[int] = ..., has_more: _Optional[bool] = ..., restarted: _Optional[bool] = ..., unread_signals: _Optional[_Iterable[_Union[UnreadSignal, _Mapping]]] = ..., generations: _Optional[_Mapping[str, int]] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class PreviewRetryRequest(_message.Message):
     __slots__ = ()

@@ -1,9 +1,8 @@
-import { WorkerService } from "./v1/worker_pb.js";
-import { StepService } from "./v1/step_pb.js";
 import { QueueService } from "./v1/queue_pb.js";
 import { ClusterService } from "./v1/cluster_pb.js";
 import { AgentService } from "./v1/agent_pb.js";
 import { AuthService } from "./v1/auth_pb.js";
+import { WorkerService } from "./v1/worker_pb.js";
 import { JobService } from "./v1/job_pb.js";
 import { BatchService } from "./v1/batch_pb.js";
 import { BudgetService } from "./v1/budget_pb.js";
@@ -14,6 +13,7 @@ import { NamespaceService } from "./v1/namespace_pb.js";
 import { OutputService } from "./v1/output_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
+import { StepService } from "./v1/step_pb.js";
 import { StorageService } from "./v1/storage_pb.js";
 import { UndeleteService } from "./v1/undelete_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
@@ -132,20 +132,6 @@ export enum Verb {
 
 /** The methods that have the `command` option. */
 export const commandTable = [
-  { verb: Verb.ENQUEUE, method: WorkerService.method.enqueue, addsJobs: true, mayNeedArchive: false },
-  { verb: Verb.ENQUEUE_BATCH, method: WorkerService.method.enqueueBatch, addsJobs: true, mayNeedArchive: false },
-  { verb: Verb.FETCH, method: WorkerService.method.fetch, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.FETCH_BATCH, method: WorkerService.method.fetchBatch, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.ACK, method: WorkerService.method.ack, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.ACK_BATCH, method: WorkerService.method.ackBatch, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.FAIL, method: WorkerService.method.fail, addsJobs: false, mayNeedArchive: true },
-  { verb: Verb.COMMIT, method: WorkerService.method.commit, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.RELEASE, method: WorkerService.method.release, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.HEARTBEAT, method: WorkerService.method.heartbeat, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.LIFECYCLE, method: WorkerService.method.streamLifecycle, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.WRITE_STEPS, method: StepService.method.writeSteps, addsJobs: false, mayNeedArchive: false },
-  { verb: Verb.SIGNAL, method: StepService.method.signalJob, addsJobs: false, mayNeedArchive: true },
-  { verb: Verb.DELETE_SIGNALS, method: StepService.method.deleteSignals, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.PAUSE_QUEUE, method: QueueService.method.pauseQueue, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.RESUME_QUEUE, method: QueueService.method.resumeQueue, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.DRAIN_QUEUE, method: QueueService.method.drainQueue, addsJobs: false, mayNeedArchive: false },
@@ -171,6 +157,17 @@ export const commandTable = [
   { verb: Verb.ASSIGN_ROLE, method: AuthService.method.assignRole, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.UNASSIGN_ROLE, method: AuthService.method.unassignRole, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_SSO_SETTINGS, method: AuthService.method.setSsoSettings, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.ENQUEUE, method: WorkerService.method.enqueue, addsJobs: true, mayNeedArchive: false },
+  { verb: Verb.ENQUEUE_BATCH, method: WorkerService.method.enqueueBatch, addsJobs: true, mayNeedArchive: false },
+  { verb: Verb.FETCH, method: WorkerService.method.fetch, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.FETCH_BATCH, method: WorkerService.method.fetchBatch, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.ACK, method: WorkerService.method.ack, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.ACK_BATCH, method: WorkerService.method.ackBatch, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.FAIL, method: WorkerService.method.fail, addsJobs: false, mayNeedArchive: true },
+  { verb: Verb.COMMIT, method: WorkerService.method.commit, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.RELEASE, method: WorkerService.method.release, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.HEARTBEAT, method: WorkerService.method.heartbeat, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.LIFECYCLE, method: WorkerService.method.streamLifecycle, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.RETRY, method: JobService.method.retryJob, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.CANCEL, method: JobService.method.cancelJob, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.HOLD, method: JobService.method.holdJob, addsJobs: false, mayNeedArchive: true },
@@ -205,6 +202,9 @@ export const commandTable = [
   { verb: Verb.SET_GROUP_WEIGHT, method: SchedulingService.method.setGroupWeight, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_GROUP_DEPTH_LIMIT, method: SchedulingService.method.setGroupDepthLimit, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_AGEING, method: SchedulingService.method.setAgeing, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.WRITE_STEPS, method: StepService.method.writeSteps, addsJobs: false, mayNeedArchive: false },
+  { verb: Verb.SIGNAL, method: StepService.method.signalJob, addsJobs: false, mayNeedArchive: true },
+  { verb: Verb.DELETE_SIGNALS, method: StepService.method.deleteSignals, addsJobs: false, mayNeedArchive: true },
   { verb: Verb.SET_RETENTION, method: StorageService.method.setRetention, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.REMOVE_RETENTION, method: StorageService.method.removeRetention, addsJobs: false, mayNeedArchive: false },
   { verb: Verb.SET_TEXT_INDEX, method: StorageService.method.setTextIndex, addsJobs: false, mayNeedArchive: false },

@@ -1,6 +1,6 @@
 import type { Rules } from "./field-rules.js";
-import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobEndingRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
-import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobEndingReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
+import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
+import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
 import { StepCallReader, StepOutcomeReader, StepUpdateReader, StepWaitReader, StepWriteReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 
@@ -57,7 +57,6 @@ export function checkEnqueueRequest<O, V>(r: EnqueueRequestReader, c: FieldCheck
   if (r.idempotencyKeyEnd > r.idempotencyKeyStart && (v = c.text(buf, r.idempotencyKeyStart, r.idempotencyKeyEnd, "idempotency_key", EnqueueRequestRules.idempotencyKey, o)) !== undefined) return v;
   if (r.callbackUrlEnd > r.callbackUrlStart && (v = c.text(buf, r.callbackUrlStart, r.callbackUrlEnd, "callback_url", EnqueueRequestRules.callbackUrl, o)) !== undefined) return v;
   if (r.creatorEnd > r.creatorStart && (v = c.text(buf, r.creatorStart, r.creatorEnd, "creator", EnqueueRequestRules.creator, o)) !== undefined) return v;
-  if (r.hasEnding && (v = checkJobEnding(sharedJobEnding.read(buf, r.endingStart, r.endingEnd), c, o)) !== undefined) return c.within("ending", v);
   if (r.hasFlow && (v = checkFlow(sharedFlow.read(buf, r.flowStart, r.flowEnd), c, o)) !== undefined) return c.within("flow", v);
   if (r.timeLimitMs !== 0 && (v = c.number(r.timeLimitMs, "time_limit_ms", EnqueueRequestRules.timeLimitMs)) !== undefined) return v;
   return undefined;
@@ -242,19 +241,6 @@ export function checkChain<O, V>(r: ChainReader, c: FieldChecker<O, V>, o: O): V
   return undefined;
 }
 
-const sharedJobEnding = new JobEndingReader();
-
-export function checkJobEnding<O, V>(r: JobEndingReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.notCanonical;
-  const { buf } = r;
-  let v: V | undefined;
-  if ((v = c.text(buf, r.stateStart, r.stateEnd, "state", JobEndingRules.state, o)) !== undefined) return v;
-  if (r.resultJsonEnd > r.resultJsonStart && (v = c.text(buf, r.resultJsonStart, r.resultJsonEnd, "result_json", JobEndingRules.resultJson, o)) !== undefined) return v;
-  if (r.errorEnd > r.errorStart && (v = c.text(buf, r.errorStart, r.errorEnd, "error", JobEndingRules.error, o)) !== undefined) return v;
-  if (r.attempts !== 0 && (v = c.number(r.attempts, "attempts", JobEndingRules.attempts)) !== undefined) return v;
-  return undefined;
-}
-
 const sharedBatchCallback = new BatchCallbackReader();
 
 export function checkBatchCallback<O, V>(r: BatchCallbackReader, c: FieldChecker<O, V>, o: O): V | undefined {
@@ -363,7 +349,6 @@ export function checkLifecycleEnqueueItem<O, V>(r: LifecycleEnqueueItemReader, c
   if (r.idempotencyKeyEnd > r.idempotencyKeyStart && (v = c.text(buf, r.idempotencyKeyStart, r.idempotencyKeyEnd, "idempotency_key", noRules, o)) !== undefined) return v;
   if (r.callbackUrlEnd > r.callbackUrlStart && (v = c.text(buf, r.callbackUrlStart, r.callbackUrlEnd, "callback_url", noRules, o)) !== undefined) return v;
   if (r.creatorEnd > r.creatorStart && (v = c.text(buf, r.creatorStart, r.creatorEnd, "creator", noRules, o)) !== undefined) return v;
-  if (r.hasEnding && (v = checkJobEnding(sharedJobEnding.read(buf, r.endingStart, r.endingEnd), c, o)) !== undefined) return c.within("ending", v);
   if (r.hasFlow && (v = checkFlow(sharedFlow.read(buf, r.flowStart, r.flowEnd), c, o)) !== undefined) return c.within("flow", v);
   return undefined;
 }

@@ -5,155 +5,6 @@ export type Rules = Readonly<Pick<FieldRules, "required" | "maxLength" | "maxByt
 
 export const noRules: Rules = { required: false, maxLength: 0, maxBytes: 0, truncateBytes: 0, minItems: 0, maxItems: 0, restMaxItems: 0, payload: false, jsonObject: false, jsonText: false, words: [], ignoreCase: false, pattern: "", refusal: "", format: 0, names: 0, min: undefined, max: undefined, above: undefined, items: undefined };
 
-export const EnqueueRequestRules = /*@__PURE__*/ (() => ({
-  queue: { ...noRules, required: true, maxLength: 255 },
-  payloadJson: { ...noRules, payload: true, jsonText: true },
-  priority: { ...noRules, maxLength: 64 },
-  uniqueKey: { ...noRules, maxLength: 255 },
-  uniquePeriod: { ...noRules, max: 31622400 },
-  maxRetries: { ...noRules, max: 1000000 },
-  retryBackoff: { ...noRules, maxLength: 64 },
-  retryBaseDelay: { ...noRules, format: 1 },
-  retryMaxDelay: { ...noRules, format: 1 },
-  expireAfter: { ...noRules, format: 1 },
-  tagsJson: { ...noRules, maxBytes: 16384, jsonText: true },
-  requestId: { ...noRules, maxLength: 128 },
-  traceparent: { ...noRules, maxLength: 64 },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  parentId: { ...noRules, maxLength: 64, names: 8 },
-  expireAfterMs: { ...noRules, max: 31622400000 },
-  retryBaseDelayMs: { ...noRules, max: 31622400000 },
-  retryMaxDelayMs: { ...noRules, max: 31622400000 },
-  chainId: { ...noRules, maxLength: 64, names: 7 },
-  chainConfigJson: { ...noRules, maxBytes: 262144, jsonObject: true, jsonText: true, names: 5 },
-  dependsOn: { ...noRules, maxItems: 1000, names: 8, items: { ...noRules, format: 5 } },
-  batchId: { ...noRules, maxLength: 64, names: 4 },
-  delayMs: { ...noRules, min: 0, max: 31622400000 },
-  idempotencyKey: { ...noRules, maxLength: 255 },
-  callbackUrl: { ...noRules, maxLength: 2048, format: 4 },
-  creator: { ...noRules, maxLength: 64 },
-  timeLimitMs: { ...noRules, min: 0, max: 86400000 },
-}))();
-
-export const EnqueueBatchRequestRules = /*@__PURE__*/ (() => ({
-  jobs: { ...noRules, required: true, maxItems: 10000 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const EnqueueWebhookRequestRules = /*@__PURE__*/ (() => ({
-  queue: { ...noRules, required: true, maxLength: 255 },
-  payloadJson: { ...noRules, jsonText: true },
-  priority: { ...noRules, maxLength: 64 },
-  uniqueKey: { ...noRules, maxLength: 255 },
-  maxRetries: { ...noRules, max: 1000000 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const FetchRequestRules = /*@__PURE__*/ (() => ({
-  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
-  workerId: { ...noRules, maxLength: 255 },
-  hostname: { ...noRules, maxLength: 255, names: 9 },
-  leaseDuration: { ...noRules, max: 86400 },
-  requestId: { ...noRules, maxLength: 128 },
-  pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
-}))();
-
-export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
-  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
-  workerId: { ...noRules, maxLength: 255 },
-  hostname: { ...noRules, maxLength: 255, names: 9 },
-  leaseDuration: { ...noRules, max: 86400 },
-  requestId: { ...noRules, maxLength: 128 },
-  pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
-}))();
-
-export const AckRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  resultJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
-  traceJson: { ...noRules, jsonText: true },
-  workerId: { ...noRules, maxLength: 255 },
-  requestId: { ...noRules, maxLength: 128 },
-  ackStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
-  artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
-  limits: { ...noRules, maxItems: 4 },
-}))();
-
-export const AckBatchRequestRules = /*@__PURE__*/ (() => ({
-  items: { ...noRules, required: true, maxItems: 10000, restMaxItems: 512 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const FailRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  error: { ...noRules, truncateBytes: 65536 },
-  backtrace: { ...noRules, truncateBytes: 65536 },
-  workerId: { ...noRules, maxLength: 255 },
-  requestId: { ...noRules, maxLength: 128 },
-  retryAfterMs: { ...noRules, min: 0, max: 31622400000 },
-  limits: { ...noRules, maxItems: 4 },
-}))();
-
-export const CommitRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true, names: 3 },
-  agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
-  resultJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  jobs: { ...noRules, maxItems: 10000 },
-  workerId: { ...noRules, maxLength: 255 },
-  requestId: { ...noRules, maxLength: 128 },
-  limits: { ...noRules, maxItems: 4 },
-}))();
-
-export const ReleaseRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true, names: 3 },
-  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  workerId: { ...noRules, maxLength: 255 },
-  requestId: { ...noRules, maxLength: 128 },
-  delayMs: { ...noRules, min: 0, max: 31622400000 },
-  limits: { ...noRules, maxItems: 4 },
-}))();
-
-export const HeartbeatRequestRules = /*@__PURE__*/ (() => ({
-  jobs: { ...noRules, maxItems: 10000, names: 3 },
-}))();
-
-export const LifecycleStreamRequestRules = /*@__PURE__*/ (() => ({
-  hostname: { ...noRules, names: 9 },
-  retryId: { ...noRules, maxLength: 128 },
-  cancelFetch: { ...noRules, maxLength: 128 },
-  queueSetId: { ...noRules, maxLength: 64 },
-}))();
-
-export const WriteStepsRequestRules = /*@__PURE__*/ (() => ({
-  updates: { ...noRules, required: true, maxItems: 1000 },
-}))();
-
-export const ListStepsRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  cursor: { ...noRules, maxLength: 128 },
-}))();
-
-export const PreviewRetryRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  fromStep: { ...noRules, maxLength: 255 },
-}))();
-
-export const SignalJobRequestRules = /*@__PURE__*/ (() => ({
-  queue: { ...noRules, maxLength: 255 },
-  uniqueKey: { ...noRules, maxLength: 255 },
-  name: { ...noRules, required: true, maxLength: 255 },
-  valueJson: { ...noRules, payload: true, jsonText: true },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const DeleteSignalsRequestRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  name: { ...noRules, required: true, maxLength: 255 },
-  requestId: { ...noRules, maxLength: 128 },
-}))();
-
 export const ListQueuesRequestRules = /*@__PURE__*/ (() => ({
   pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
 }))();
@@ -378,6 +229,127 @@ export const SignInRequestRules = /*@__PURE__*/ (() => ({
   key: { ...noRules, required: true, maxLength: 4096, names: 1 },
 }))();
 
+export const EnqueueRequestRules = /*@__PURE__*/ (() => ({
+  queue: { ...noRules, required: true, maxLength: 255 },
+  payloadJson: { ...noRules, payload: true, jsonText: true },
+  priority: { ...noRules, maxLength: 64 },
+  uniqueKey: { ...noRules, maxLength: 255 },
+  uniquePeriod: { ...noRules, max: 31622400 },
+  maxRetries: { ...noRules, max: 1000000 },
+  retryBackoff: { ...noRules, maxLength: 64 },
+  retryBaseDelay: { ...noRules, format: 1 },
+  retryMaxDelay: { ...noRules, format: 1 },
+  expireAfter: { ...noRules, format: 1 },
+  tagsJson: { ...noRules, maxBytes: 16384, jsonText: true },
+  requestId: { ...noRules, maxLength: 128 },
+  traceparent: { ...noRules, maxLength: 64 },
+  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  parentId: { ...noRules, maxLength: 64, names: 8 },
+  expireAfterMs: { ...noRules, max: 31622400000 },
+  retryBaseDelayMs: { ...noRules, max: 31622400000 },
+  retryMaxDelayMs: { ...noRules, max: 31622400000 },
+  chainId: { ...noRules, maxLength: 64, names: 7 },
+  chainConfigJson: { ...noRules, maxBytes: 262144, jsonObject: true, jsonText: true, names: 5 },
+  dependsOn: { ...noRules, maxItems: 1000, names: 8, items: { ...noRules, format: 5 } },
+  batchId: { ...noRules, maxLength: 64, names: 4 },
+  delayMs: { ...noRules, min: 0, max: 31622400000 },
+  idempotencyKey: { ...noRules, maxLength: 255 },
+  callbackUrl: { ...noRules, maxLength: 2048, format: 4 },
+  creator: { ...noRules, maxLength: 64 },
+  timeLimitMs: { ...noRules, min: 0, max: 86400000 },
+}))();
+
+export const EnqueueBatchRequestRules = /*@__PURE__*/ (() => ({
+  jobs: { ...noRules, required: true, maxItems: 10000 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const EnqueueWebhookRequestRules = /*@__PURE__*/ (() => ({
+  queue: { ...noRules, required: true, maxLength: 255 },
+  payloadJson: { ...noRules, jsonText: true },
+  priority: { ...noRules, maxLength: 64 },
+  uniqueKey: { ...noRules, maxLength: 255 },
+  maxRetries: { ...noRules, max: 1000000 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const FetchRequestRules = /*@__PURE__*/ (() => ({
+  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
+  workerId: { ...noRules, maxLength: 255 },
+  hostname: { ...noRules, maxLength: 255, names: 9 },
+  leaseDuration: { ...noRules, max: 86400 },
+  requestId: { ...noRules, maxLength: 128 },
+  pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
+}))();
+
+export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
+  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
+  workerId: { ...noRules, maxLength: 255 },
+  hostname: { ...noRules, maxLength: 255, names: 9 },
+  leaseDuration: { ...noRules, max: 86400 },
+  requestId: { ...noRules, maxLength: 128 },
+  pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
+}))();
+
+export const AckRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  resultJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
+  traceJson: { ...noRules, jsonText: true },
+  workerId: { ...noRules, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+  ackStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
+  artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
+  limits: { ...noRules, maxItems: 4 },
+}))();
+
+export const AckBatchRequestRules = /*@__PURE__*/ (() => ({
+  items: { ...noRules, required: true, maxItems: 10000, restMaxItems: 512 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const FailRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  error: { ...noRules, truncateBytes: 65536 },
+  backtrace: { ...noRules, truncateBytes: 65536 },
+  workerId: { ...noRules, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+  retryAfterMs: { ...noRules, min: 0, max: 31622400000 },
+  limits: { ...noRules, maxItems: 4 },
+}))();
+
+export const CommitRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true, names: 3 },
+  agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
+  resultJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  jobs: { ...noRules, maxItems: 10000 },
+  workerId: { ...noRules, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+  limits: { ...noRules, maxItems: 4 },
+}))();
+
+export const ReleaseRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true, names: 3 },
+  checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
+  workerId: { ...noRules, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+  delayMs: { ...noRules, min: 0, max: 31622400000 },
+  limits: { ...noRules, maxItems: 4 },
+}))();
+
+export const HeartbeatRequestRules = /*@__PURE__*/ (() => ({
+  jobs: { ...noRules, maxItems: 10000, names: 3 },
+}))();
+
+export const LifecycleStreamRequestRules = /*@__PURE__*/ (() => ({
+  hostname: { ...noRules, names: 9 },
+  retryId: { ...noRules, maxLength: 128 },
+  cancelFetch: { ...noRules, maxLength: 128 },
+  queueSetId: { ...noRules, maxLength: 64 },
+}))();
+
 export const BulkGetJobsRequestRules = /*@__PURE__*/ (() => ({
   jobIds: { ...noRules, required: true, maxItems: 1000 },
 }))();
@@ -484,11 +456,6 @@ export const ListBatchesRequestRules = /*@__PURE__*/ (() => ({
 
 export const GetChainRequestRules = /*@__PURE__*/ (() => ({
   chainId: { ...noRules, names: 7 },
-}))();
-
-export const ListChainsRequestRules = /*@__PURE__*/ (() => ({
-  cursor: { ...noRules, pattern: "[0-9]{1,15}([.][0-9]{1,15}){0,15}", refusal: "Invalid cursor %: pass the value from the previous response, or omit it to get the first page." },
-  state: { ...noRules, words: ["running","completed","exited","failed","cancelled"] },
 }))();
 
 export const GetDependenciesRequestRules = /*@__PURE__*/ (() => ({
@@ -755,6 +722,34 @@ export const GetDemandRequestRules = /*@__PURE__*/ (() => ({
   max: { ...noRules, min: 0, max: 10000 },
 }))();
 
+export const WriteStepsRequestRules = /*@__PURE__*/ (() => ({
+  updates: { ...noRules, required: true, maxItems: 1000 },
+}))();
+
+export const ListStepsRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  cursor: { ...noRules, maxLength: 128 },
+}))();
+
+export const PreviewRetryRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  fromStep: { ...noRules, maxLength: 255 },
+}))();
+
+export const SignalJobRequestRules = /*@__PURE__*/ (() => ({
+  queue: { ...noRules, maxLength: 255 },
+  uniqueKey: { ...noRules, maxLength: 255 },
+  name: { ...noRules, required: true, maxLength: 255 },
+  valueJson: { ...noRules, payload: true, jsonText: true },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
+export const DeleteSignalsRequestRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  name: { ...noRules, required: true, maxLength: 255 },
+  requestId: { ...noRules, maxLength: 128 },
+}))();
+
 export const SetRetentionRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   completedMs: { ...noRules, min: 0, max: 3162240000000 },
@@ -772,29 +767,6 @@ export const RemoveRetentionRequestRules = /*@__PURE__*/ (() => ({
 export const SetTextIndexRequestRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255, names: 2 },
   requestId: { ...noRules, maxLength: 128 },
-}))();
-
-export const ListSubscriptionsRequestRules = /*@__PURE__*/ (() => ({
-  cursor: { ...noRules, pattern: "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", refusal: "Invalid cursor %: pass the value from the previous response, or omit it to get the first page." },
-}))();
-
-export const CreateSubscriptionRequestRules = /*@__PURE__*/ (() => ({
-  url: { ...noRules, required: true, maxLength: 2048, format: 4 },
-  queues: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
-  mode: { ...noRules, words: ["fanout","group","hash"] },
-  group: { ...noRules, maxLength: 255 },
-  minIntervalSeconds: { ...noRules, min: 0, max: 86400 },
-  ttlSeconds: { ...noRules, min: 0, max: 2678400 },
-  secret: { ...noRules, maxLength: 256 },
-}))();
-
-export const RenewSubscriptionRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true, maxLength: 64, names: 4 },
-  ttlSeconds: { ...noRules, min: 0, max: 2678400 },
-}))();
-
-export const DeleteSubscriptionRequestRules = /*@__PURE__*/ (() => ({
-  id: { ...noRules, required: true, maxLength: 64, names: 4 },
 }))();
 
 export const FindMissingJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -846,19 +818,17 @@ export const SetCallbackSecretRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
 }))();
 
+export const PermissionRules = /*@__PURE__*/ (() => ({
+  resource: { ...noRules, required: true, maxLength: 64 },
+  actions: { ...noRules, required: true, maxItems: 100, items: { ...noRules, required: true, maxLength: 64 } },
+}))();
+
 export const AgentConfigRules = /*@__PURE__*/ (() => ({
   iterationTimeout: { ...noRules, format: 1 },
 }))();
 
 export const ChainRules = /*@__PURE__*/ (() => ({
   steps: { ...noRules, minItems: 2, maxItems: 1000 },
-}))();
-
-export const JobEndingRules = /*@__PURE__*/ (() => ({
-  state: { ...noRules, required: true, words: ["completed","dead","cancelled"] },
-  resultJson: { ...noRules, maxBytes: 262144, jsonText: true },
-  error: { ...noRules, truncateBytes: 65536 },
-  attempts: { ...noRules, max: 1000000 },
 }))();
 
 export const FlowRules = /*@__PURE__*/ (() => ({
@@ -927,17 +897,6 @@ export const LifecycleEnqueueItemRules = /*@__PURE__*/ (() => ({
   batchId: { ...noRules, names: 4 },
 }))();
 
-export const StepUpdateRules = /*@__PURE__*/ (() => ({
-  jobId: { ...noRules, required: true },
-  steps: { ...noRules, maxItems: 10000 },
-  cursor: { ...noRules, maxLength: 128 },
-}))();
-
-export const PermissionRules = /*@__PURE__*/ (() => ({
-  resource: { ...noRules, required: true, maxLength: 64 },
-  actions: { ...noRules, required: true, maxItems: 100, items: { ...noRules, required: true, maxLength: 64 } },
-}))();
-
 export const SearchFilterRules = /*@__PURE__*/ (() => ({
   queue: { ...noRules, names: 2 },
   payloadJq: { ...noRules, format: 8 },
@@ -972,6 +931,12 @@ export const OutputChunkRules = /*@__PURE__*/ (() => ({
   position: { ...noRules, maxLength: 64 },
 }))();
 
+export const StepUpdateRules = /*@__PURE__*/ (() => ({
+  jobId: { ...noRules, required: true },
+  steps: { ...noRules, maxItems: 10000 },
+  cursor: { ...noRules, maxLength: 128 },
+}))();
+
 export const BackedUpJobRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true, maxLength: 64, pattern: "job_[0-9a-f]{26}", refusal: "Invalid job_id %: use job_ followed by 26 hexadecimal digits.", names: 3 },
   queue: { ...noRules, maxLength: 320, names: 2 },
@@ -995,6 +960,13 @@ export const SequenceRules = /*@__PURE__*/ (() => ({
   size: { ...noRules, max: 1000 },
 }))();
 
+export const OutputEntryRules = /*@__PURE__*/ (() => ({
+  step: { ...noRules, maxLength: 255 },
+  dataJson: { ...noRules, maxBytes: 65536, jsonText: true },
+  level: { ...noRules, words: ["debug","info","warn","error"] },
+  holdId: { ...noRules, names: 1 },
+}))();
+
 export const StepWriteRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255 },
   reserveUsd: { ...noRules, min: 0, max: 1000000 },
@@ -1007,13 +979,6 @@ export const SuspensionRules = /*@__PURE__*/ (() => ({
   steps: { ...noRules, required: true, maxItems: 10000, items: { ...noRules, required: true, maxLength: 255 } },
   count: { ...noRules, max: 10000 },
   limits: { ...noRules, maxItems: 4 },
-}))();
-
-export const OutputEntryRules = /*@__PURE__*/ (() => ({
-  step: { ...noRules, maxLength: 255 },
-  dataJson: { ...noRules, maxBytes: 65536, jsonText: true },
-  level: { ...noRules, words: ["debug","info","warn","error"] },
-  holdId: { ...noRules, names: 1 },
 }))();
 
 export const StepOutcomeRules = /*@__PURE__*/ (() => ({

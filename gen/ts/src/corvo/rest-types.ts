@@ -2,23 +2,6 @@
 
 /** The response body of each method. */
 export interface Responses {
-  enqueue: EnqueueResponse;
-  enqueueBatch: EnqueueBatchResponse;
-  enqueueWebhook: EnqueueWebhookResponse;
-  fetch: FetchResponse;
-  fetchBatch: FetchBatchResponse;
-  ack: AckResponse;
-  ackBatch: AckBatchResponse;
-  fail: FailResponse;
-  commit: CommitResponse;
-  release: ReleaseResponse;
-  heartbeat: HeartbeatResponse;
-  getServerInfo: GetServerInfoResponse;
-  writeSteps: WriteStepsResponse;
-  listSteps: ListStepsResponse;
-  previewRetry: PreviewRetryResponse;
-  signalJob: SignalJobResponse;
-  deleteSignals: DeleteSignalsResponse;
   explainJob: ExplainJobResponse;
   listQueues: Queue[];
   getQueue: Queue;
@@ -72,6 +55,18 @@ export interface Responses {
   listAuditLogs: ListAuditLogsResponse;
   signIn: SignInResponse;
   signOut: SignOutResponse;
+  enqueue: EnqueueResponse;
+  enqueueBatch: EnqueueBatchResponse;
+  enqueueWebhook: EnqueueWebhookResponse;
+  fetch: FetchResponse;
+  fetchBatch: FetchBatchResponse;
+  ack: AckResponse;
+  ackBatch: AckBatchResponse;
+  fail: FailResponse;
+  commit: CommitResponse;
+  release: ReleaseResponse;
+  heartbeat: HeartbeatResponse;
+  getServerInfo: GetServerInfoResponse;
   getJob: Job;
   bulkGetJobs: BulkGetJobsResponse;
   retryJob: RetryJobResponse;
@@ -92,7 +87,6 @@ export interface Responses {
   getBatch: Batch;
   listBatches: ListBatchesResponse;
   getChain: ChainInfo;
-  listChains: ListChainsResponse;
   getDependencies: GetDependenciesResponse;
   getChildren: GetChildrenResponse;
   listBudgets: Budget[];
@@ -144,13 +138,14 @@ export interface Responses {
   setAgeing: SetAgeingResponse;
   listGroups: ListGroupsResponse;
   getDemand: GetDemandResponse;
+  writeSteps: WriteStepsResponse;
+  listSteps: ListStepsResponse;
+  previewRetry: PreviewRetryResponse;
+  signalJob: SignalJobResponse;
+  deleteSignals: DeleteSignalsResponse;
   setRetention: SetRetentionResponse;
   removeRetention: RemoveRetentionResponse;
   setTextIndex: SetTextIndexResponse;
-  listSubscriptions: ListSubscriptionsResponse;
-  createSubscription: CreateSubscriptionResponse;
-  renewSubscription: RenewSubscriptionResponse;
-  deleteSubscription: DeleteSubscriptionResponse;
   findMissingJobs: FindMissingJobsResponse;
   undeleteJobs: UndeleteJobsResponse;
   listWebhooks: Webhook[];
@@ -175,119 +170,6 @@ export interface OutputEntry {
   reset?: boolean;
   state?: string;
   hold_id?: string;
-}
-
-export interface EnqueueResponse {
-  job_id: string;
-  status: string;
-  unique_existing: boolean;
-  job?: EnqueuedJob;
-  unique_job_id?: string;
-  merged?: boolean;
-}
-
-export interface EnqueueBatchResponse {
-  job_ids: string[];
-  jobs?: EnqueuedJob[];
-  batch_id?: string;
-}
-
-export interface EnqueueWebhookResponse {
-  job_id: string;
-  status: string;
-  unique_existing: boolean;
-}
-
-export interface FetchResponse {
-  job_id: string;
-  queue: string;
-  payload: unknown;
-  attempt: number;
-  max_retries: number;
-  lease_duration: number;
-  checkpoint?: unknown;
-  tags?: unknown;
-  agent?: AgentState;
-  fence?: number;
-  revision_note?: string;
-  releases?: number;
-  traceparent?: string;
-  flow?: Flow;
-  time_limit_ms?: number;
-  steps_cursor?: string;
-  attempts_before?: number;
-  output_position?: string;
-}
-
-export interface FetchBatchResponse {
-  jobs: FetchBatchJob[];
-}
-
-export interface AckResponse {
-}
-
-export interface AckBatchResponse {
-  acked: number;
-}
-
-export interface FailResponse {
-  status: string;
-  next_attempt_at?: string;
-  attempts_remaining: number;
-}
-
-export interface CommitResponse {
-  state: string;
-  job_ids: string[];
-  hold_reason?: string;
-  iteration?: number;
-}
-
-export interface ReleaseResponse {
-  status: string;
-}
-
-export interface HeartbeatResponse {
-  jobs: Record<string, HeartbeatJobResponse>;
-  lease_expires_at?: string;
-  order?: string;
-}
-
-export interface GetServerInfoResponse {
-  server_version: string;
-  api_version: string;
-  features?: string[];
-}
-
-export interface WriteStepsResponse {
-  results: StepUpdateResult[];
-}
-
-export interface ListStepsResponse {
-  steps: StepRecord[];
-  cursor?: string;
-  version?: number;
-  has_more?: boolean;
-  restarted?: boolean;
-  unread_signals?: UnreadSignal[];
-  generations?: Record<string, number>;
-  key_prefix?: string;
-  log_index?: number;
-}
-
-export interface PreviewRetryResponse {
-  repeated_steps: PreviewedStep[];
-  kept_steps: PreviewedStep[];
-}
-
-export interface SignalJobResponse {
-  job_id: string;
-  step?: string;
-}
-
-export interface DeleteSignalsResponse {
-  deleted: number;
-  resolved_job_id?: string;
 }
 
 export interface ExplainJobResponse {
@@ -666,6 +548,88 @@ export interface SignOutResponse {
   status: string;
 }
 
+export interface EnqueueResponse {
+  job_id: string;
+  status: string;
+  unique_existing: boolean;
+  job?: EnqueuedJob;
+  unique_job_id?: string;
+  merged?: boolean;
+}
+
+export interface EnqueueBatchResponse {
+  job_ids: string[];
+  jobs?: EnqueuedJob[];
+  batch_id?: string;
+}
+
+export interface EnqueueWebhookResponse {
+  job_id: string;
+  status: string;
+  unique_existing: boolean;
+}
+
+export interface FetchResponse {
+  job_id: string;
+  queue: string;
+  payload: unknown;
+  attempt: number;
+  max_retries: number;
+  lease_duration: number;
+  checkpoint?: unknown;
+  tags?: unknown;
+  agent?: AgentState;
+  fence?: number;
+  revision_note?: string;
+  releases?: number;
+  traceparent?: string;
+  flow?: Flow;
+  time_limit_ms?: number;
+  steps_cursor?: string;
+  attempts_before?: number;
+  output_position?: string;
+}
+
+export interface FetchBatchResponse {
+  jobs: FetchBatchJob[];
+}
+
+export interface AckResponse {
+}
+
+export interface AckBatchResponse {
+  acked: number;
+}
+
+export interface FailResponse {
+  status: string;
+  next_attempt_at?: string;
+  attempts_remaining: number;
+}
+
+export interface CommitResponse {
+  state: string;
+  job_ids: string[];
+  hold_reason?: string;
+  iteration?: number;
+}
+
+export interface ReleaseResponse {
+  status: string;
+}
+
+export interface HeartbeatResponse {
+  jobs: Record<string, HeartbeatJobResponse>;
+  lease_expires_at?: string;
+  order?: string;
+}
+
+export interface GetServerInfoResponse {
+  server_version: string;
+  api_version: string;
+  features?: string[];
+}
+
 export interface Job {
   id: string;
   queue: string;
@@ -847,11 +811,6 @@ export interface ChainInfo {
   on_exit?: ChainStepInfo;
   created_at?: string;
   ended_at?: string;
-}
-
-export interface ListChainsResponse {
-  chains: ChainInfo[];
-  cursor?: string;
 }
 
 export interface GetDependenciesResponse {
@@ -1177,6 +1136,36 @@ export interface GetDemandResponse {
   demand: number;
 }
 
+export interface WriteStepsResponse {
+  results: StepUpdateResult[];
+}
+
+export interface ListStepsResponse {
+  steps: StepRecord[];
+  cursor?: string;
+  version?: number;
+  has_more?: boolean;
+  restarted?: boolean;
+  unread_signals?: UnreadSignal[];
+  generations?: Record<string, number>;
+  log_index?: number;
+}
+
+export interface PreviewRetryResponse {
+  repeated_steps: PreviewedStep[];
+  kept_steps: PreviewedStep[];
+}
+
+export interface SignalJobResponse {
+  job_id: string;
+  step?: string;
+}
+
+export interface DeleteSignalsResponse {
+  deleted: number;
+  resolved_job_id?: string;
+}
+
 export interface SetRetentionResponse {
 }
 
@@ -1184,26 +1173,6 @@ export interface RemoveRetentionResponse {
 }
 
 export interface SetTextIndexResponse {
-}
-
-export interface ListSubscriptionsResponse {
-  subscriptions: Subscription[];
-  cursor?: string;
-}
-
-export interface CreateSubscriptionResponse {
-  id: string;
-  expires_at: string;
-}
-
-export interface RenewSubscriptionResponse {
-  id: string;
-  expires_at: string;
-}
-
-export interface DeleteSubscriptionResponse {
-  status: string;
-  id: string;
 }
 
 export interface FindMissingJobsResponse {
@@ -1271,130 +1240,6 @@ export interface RevealCallbackSecretResponse {
 
 export interface SetCallbackSecretResponse {
   status: string;
-}
-
-export interface EnqueuedJob {
-  id: string;
-  queue?: string;
-  state?: string;
-}
-
-export interface AgentState {
-  max_iterations?: number;
-  max_cost_usd?: number;
-  iteration_timeout?: string;
-  iteration?: number;
-  total_cost_usd?: number;
-}
-
-export interface Flow {
-  limits?: LimitUse[];
-  group?: string;
-  sequence?: Sequence;
-}
-
-export interface FetchBatchJob {
-  job_id: string;
-  queue: string;
-  payload: unknown;
-  attempt: number;
-  max_retries: number;
-  lease_duration: number;
-  checkpoint?: unknown;
-  tags?: unknown;
-  agent?: AgentState;
-  fence?: number;
-  revision_note?: string;
-  releases?: number;
-  traceparent?: string;
-  start_now?: boolean;
-  flow?: Flow;
-  time_limit_ms?: number;
-  steps_cursor?: string;
-  attempts_before?: number;
-  output_position?: string;
-}
-
-export interface HeartbeatJobResponse {
-  status: string;
-  reason?: string;
-  budget_exceeded?: boolean;
-  lease_expires_at?: string;
-  steps_cursor?: string;
-}
-
-export interface StepUpdateResult {
-  error?: FrameError;
-  state?: string;
-  steps?: StepRecord[];
-  cursor?: string;
-  version?: number;
-  has_more?: boolean;
-  attempts_left?: number;
-  retry_after_ms?: number;
-  action?: string;
-  cancelling?: boolean;
-  linger_ms?: number;
-  stop_reason?: string;
-}
-
-export interface StepRecord {
-  name: string;
-  kind: string;
-  state: string;
-  result?: unknown;
-  error?: string;
-  error_reason?: string;
-  after_version?: number;
-  created_version?: number;
-  finished_version?: number;
-  started_at?: string;
-  finished_at?: string;
-  attempt?: number;
-  signals?: string[];
-  steps?: string[];
-  question?: string;
-  deadline?: string;
-  trigger?: string;
-  trigger_name?: string;
-  approved?: boolean;
-  actor?: string;
-  note?: string;
-  child_job_id?: string;
-  detached?: boolean;
-  usage?: UsageReport;
-  reserved_usd?: number;
-  cost_estimated?: boolean;
-  hold_id?: string;
-  handled_version?: number;
-  received_version?: number;
-  fingerprint?: string;
-  failures?: number;
-  max_attempts?: number;
-  inserted?: boolean;
-  skipped_signals?: number;
-  uncancellable?: boolean;
-  child_undo_unfinished?: boolean;
-  undo_key?: string;
-  undo_version?: number;
-  blocks_rollback?: boolean;
-  child_checked_version?: number;
-  child_has_undos?: boolean;
-  child_not_imported?: boolean;
-  child_undone?: boolean;
-}
-
-export interface UnreadSignal {
-  name: string;
-  value?: unknown;
-  sent_at?: string;
-}
-
-export interface PreviewedStep {
-  name: string;
-  kind: string;
-  state: string;
-  new_key?: boolean;
 }
 
 export interface ExplainReason {
@@ -1564,6 +1409,56 @@ export interface AuditLog {
   subject?: string;
   note?: string;
   decision?: string;
+}
+
+export interface EnqueuedJob {
+  id: string;
+  queue?: string;
+  state?: string;
+}
+
+export interface AgentState {
+  max_iterations?: number;
+  max_cost_usd?: number;
+  iteration_timeout?: string;
+  iteration?: number;
+  total_cost_usd?: number;
+}
+
+export interface Flow {
+  limits?: LimitUse[];
+  group?: string;
+  sequence?: Sequence;
+}
+
+export interface FetchBatchJob {
+  job_id: string;
+  queue: string;
+  payload: unknown;
+  attempt: number;
+  max_retries: number;
+  lease_duration: number;
+  checkpoint?: unknown;
+  tags?: unknown;
+  agent?: AgentState;
+  fence?: number;
+  revision_note?: string;
+  releases?: number;
+  traceparent?: string;
+  start_now?: boolean;
+  flow?: Flow;
+  time_limit_ms?: number;
+  steps_cursor?: string;
+  attempts_before?: number;
+  output_position?: string;
+}
+
+export interface HeartbeatJobResponse {
+  status: string;
+  reason?: string;
+  budget_exceeded?: boolean;
+  lease_expires_at?: string;
+  steps_cursor?: string;
 }
 
 export interface JobError {
@@ -1840,7 +1735,6 @@ export interface EnqueueRequest {
   idempotency_key?: string;
   callback_url?: string;
   creator?: string;
-  ending?: JobEnding;
   ignore_missing_dependencies?: boolean;
   flow?: Flow;
   time_limit_ms?: number;
@@ -1854,19 +1748,77 @@ export interface Group {
   unfinished: number;
 }
 
-export interface Subscription {
-  id: string;
-  namespace: string;
-  url: string;
-  queues: string[];
-  mode: string;
-  group?: string;
-  min_interval_seconds: number;
-  api: string;
-  created_by: Subscriber;
-  renewed_by?: Subscriber;
-  created_at: string;
-  expires_at: string;
+export interface StepUpdateResult {
+  error?: FrameError;
+  state?: string;
+  steps?: StepRecord[];
+  cursor?: string;
+  version?: number;
+  has_more?: boolean;
+  attempts_left?: number;
+  retry_after_ms?: number;
+  action?: string;
+  cancelling?: boolean;
+  linger_ms?: number;
+  stop_reason?: string;
+}
+
+export interface StepRecord {
+  name: string;
+  kind: string;
+  state: string;
+  result?: unknown;
+  error?: string;
+  error_reason?: string;
+  after_version?: number;
+  created_version?: number;
+  finished_version?: number;
+  started_at?: string;
+  finished_at?: string;
+  attempt?: number;
+  signals?: string[];
+  steps?: string[];
+  question?: string;
+  deadline?: string;
+  trigger?: string;
+  trigger_name?: string;
+  approved?: boolean;
+  actor?: string;
+  note?: string;
+  child_job_id?: string;
+  detached?: boolean;
+  usage?: UsageReport;
+  reserved_usd?: number;
+  cost_estimated?: boolean;
+  hold_id?: string;
+  handled_version?: number;
+  received_version?: number;
+  fingerprint?: string;
+  failures?: number;
+  max_attempts?: number;
+  inserted?: boolean;
+  skipped_signals?: number;
+  uncancellable?: boolean;
+  child_undo_unfinished?: boolean;
+  undo_key?: string;
+  undo_version?: number;
+  blocks_rollback?: boolean;
+  child_checked_version?: number;
+  child_has_undos?: boolean;
+  child_undone?: boolean;
+}
+
+export interface UnreadSignal {
+  name: string;
+  value?: unknown;
+  sent_at?: string;
+}
+
+export interface PreviewedStep {
+  name: string;
+  kind: string;
+  state: string;
+  new_key?: boolean;
 }
 
 export interface UndeletedJob {
@@ -1887,38 +1839,6 @@ export interface WebhookDelivery {
   last_status_code?: number;
   last_error?: string;
   dead_at?: string;
-}
-
-export interface LimitUse {
-  name: string;
-  key?: string;
-  cost?: number;
-}
-
-export interface Sequence {
-  key: string;
-  mode?: string;
-  max_delay_ms?: number;
-  size?: number;
-  hold_on_failure?: boolean;
-}
-
-export interface FrameError {
-  code?: string;
-  message?: string;
-  reason?: string;
-  field?: string;
-  retry_after_ms?: number;
-}
-
-export interface UsageReport {
-  input_tokens?: number;
-  output_tokens?: number;
-  cache_creation_tokens?: number;
-  cache_read_tokens?: number;
-  model?: string;
-  provider?: string;
-  cost_usd?: number;
 }
 
 export interface ArchiveStatus {
@@ -1947,6 +1867,20 @@ export interface AuditMetadata {
   query: string;
 }
 
+export interface LimitUse {
+  name: string;
+  key?: string;
+  cost?: number;
+}
+
+export interface Sequence {
+  key: string;
+  mode?: string;
+  max_delay_ms?: number;
+  size?: number;
+  hold_on_failure?: boolean;
+}
+
 export interface BatchCounts {
   total: number;
   succeeded: number;
@@ -1971,6 +1905,14 @@ export interface AttentionList {
   items?: Attention[];
 }
 
+export interface FrameError {
+  code?: string;
+  message?: string;
+  reason?: string;
+  field?: string;
+  retry_after_ms?: number;
+}
+
 export interface AgentConfig {
   max_iterations?: number;
   max_cost_usd?: number;
@@ -1983,16 +1925,14 @@ export interface Chain {
   on_exit?: ChainStep;
 }
 
-export interface JobEnding {
-  state?: string;
-  result?: unknown;
-  error?: string;
-  attempts?: number;
-}
-
-export interface Subscriber {
-  name: string;
-  credential: string;
+export interface UsageReport {
+  input_tokens?: number;
+  output_tokens?: number;
+  cache_creation_tokens?: number;
+  cache_read_tokens?: number;
+  model?: string;
+  provider?: string;
+  cost_usd?: number;
 }
 
 export interface Attention {

@@ -1,12 +1,11 @@
 import type { DescService } from "@bufbuild/protobuf";
-import { WorkerService } from "./v1/worker_pb.js";
-import { StepService } from "./v1/step_pb.js";
 import { ExplainService } from "./v1/explain_pb.js";
 import { QueueService } from "./v1/queue_pb.js";
 import { ClusterService } from "./v1/cluster_pb.js";
 import { AdminService } from "./v1/admin_pb.js";
 import { AgentService } from "./v1/agent_pb.js";
 import { AuthService } from "./v1/auth_pb.js";
+import { WorkerService } from "./v1/worker_pb.js";
 import { JobService } from "./v1/job_pb.js";
 import { SearchService } from "./v1/search_pb.js";
 import { BatchService } from "./v1/batch_pb.js";
@@ -21,8 +20,8 @@ import { NamespaceService } from "./v1/namespace_pb.js";
 import { OutputService } from "./v1/output_pb.js";
 import { ScheduleService } from "./v1/schedule_pb.js";
 import { SchedulingService } from "./v1/scheduling_pb.js";
+import { StepService } from "./v1/step_pb.js";
 import { StorageService } from "./v1/storage_pb.js";
-import { SubscriptionService } from "./v1/subscription_pb.js";
 import { UndeleteService } from "./v1/undelete_pb.js";
 import { WebhookService } from "./v1/webhook_pb.js";
 
@@ -30,14 +29,13 @@ import { WebhookService } from "./v1/webhook_pb.js";
 
 /** Every service in the package `corvo.v1`. */
 export const services: readonly DescService[] = [
-  WorkerService,
-  StepService,
   ExplainService,
   QueueService,
   ClusterService,
   AdminService,
   AgentService,
   AuthService,
+  WorkerService,
   JobService,
   SearchService,
   BatchService,
@@ -52,8 +50,8 @@ export const services: readonly DescService[] = [
   OutputService,
   ScheduleService,
   SchedulingService,
+  StepService,
   StorageService,
-  SubscriptionService,
   UndeleteService,
   WebhookService,
 ];

@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, undelete_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, undelete_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -22,8 +22,6 @@ from .connection import Calls, SyncCalls
 from .job_ref import JobRef, job_ref_text
 from .threads import iterate, run
 from .types_gen import (
-    StepKind,
-    StepState,
     WaitCode,
     WaitKind,
     JobState,
@@ -32,15 +30,14 @@ from .types_gen import (
     LimitKeyState,
     Overlap,
     CatchUp,
+    StepKind,
+    StepState,
     Backoff,
     EventType,
     CancelStatus,
     Priority,
     OnExceed,
     BulkAction,
-    ServerInfo,
-    PreviewRetryResult,
-    PreviewedStep,
     Explanation,
     WaitReason,
     RootCause,
@@ -77,6 +74,7 @@ from .types_gen import (
     AuditPage,
     AuditEntry,
     AuditMetadata,
+    ServerInfo,
     JobFilter,
     JobCounts,
     JobCount,
@@ -122,20 +120,19 @@ from .types_gen import (
     QueueGroups,
     GroupInfo,
     Demand,
+    PreviewRetryResult,
+    PreviewedStep,
     WebhookInfo,
     SavedWebhook,
     WebhookDelivery,
+    Restored,
     Artifact,
     JobBatch,
     BatchCounts,
-    Restored,
     JobInfo,
     JobError,
     FoundJobs,
     BulkResult,
-    decode_server_info,
-    decode_preview_retry_result,
-    decode_previewed_step,
     decode_explanation,
     decode_wait_reason,
     decode_root_cause,
@@ -173,6 +170,7 @@ from .types_gen import (
     decode_audit_page,
     decode_audit_entry,
     decode_audit_metadata,
+    decode_server_info,
     encode_job_filter,
     decode_job_counts,
     decode_job_count,
@@ -218,13 +216,15 @@ from .types_gen import (
     decode_queue_groups,
     decode_group_info,
     decode_demand,
+    decode_preview_retry_result,
+    decode_previewed_step,
     decode_webhook_info,
     decode_saved_webhook,
     decode_webhook_delivery,
+    decode_restored,
     decode_artifact,
     decode_job_batch,
     decode_batch_counts,
-    decode_restored,
     decode_job_info,
     decode_job_error,
     decode_found_jobs,
@@ -965,24 +965,6 @@ class BatchesBase(Calls):
         result: ChainInfo = decode_chain_info(response.chain)
         return result
 
-    async def chains(self, state: Literal["running", "completed", "exited", "failed", "cancelled"] | None = None) -> AsyncIterator[ChainInfo]:
-        """Iterates over chains, newest first.
-
-        Args:
-            state: Returns only chains in this state. By default you get all chains.
-        """
-        request = batch_pb2.ListChainsRequest(
-            state=state,
-            limit=200,
-        )
-        while True:
-            response = await self._connection.call(request, batch_pb2.ListChainsResponse)
-            for found in [decode_chain_info(item) for item in response.chains]:
-                yield found
-            if not response.cursor:
-                return
-            request.MergeFrom(type(request)(cursor=response.cursor))
-
     async def dependencies(self, job_id: JobRef) -> Dependencies:
         """Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
         `NOT_FOUND` if the job does not exist.
@@ -1572,59 +1554,6 @@ class Webhooks(Calls):
 class ClientBase(Calls):
     """The administrative calls of the client."""
 
-    async def server_info(self) -> ServerInfo:
-        """Returns the server's version and limits. You do not need credentials to call this method."""
-        request = worker_pb2.GetServerInfoRequest(
-        )
-        response = await self._connection.call(request, worker_pb2.GetServerInfoResponse)
-        result: ServerInfo = decode_server_info(response)
-        return result
-
-    async def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
-        """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
-        changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
-        For a job that has not finished, the response is empty.
-
-        Args:
-            job_id: The ID of the job. You can also identify the job by its key.
-            from_step: Previews a retry from this step.
-            from_start: Previews a retry from the beginning.
-            keep_steps: Previews a retry that keeps the results of all steps except the one in `from_step`.
-            force: Previews a retry that goes ahead although some of the job's work may not have been undone.
-        """
-        request = step_pb2.PreviewRetryRequest(
-            job_id=job_ref_text(job_id),
-            from_step=from_step,
-            from_start=from_start,
-            keep_steps=keep_steps,
-            force=force,
-        )
-        response = await self._connection.call(request, step_pb2.PreviewRetryResponse)
-        result: PreviewRetryResult = decode_preview_retry_result(response)
-        return result
-
-    async def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
-        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
-        record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
-        has finished.
-
-        Args:
-            job_id: The ID of the job. You can also identify the job by its key.
-            name: The name of the signals to delete.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-
-        Returns:
-            The number of signals that were deleted.
-        """
-        request = step_pb2.DeleteSignalsRequest(
-            job_id=job_ref_text(job_id),
-            name=name,
-        )
-        response = await self._change(request, step_pb2.DeleteSignalsResponse, request_id)
-        result: int = response.deleted
-        return result
-
     async def explain(self, job_id: JobRef) -> Explanation:
         """Returns every reason why a job is not running, along with its position in the queue and its estimated
         start time. If the job is running or has finished, the response says so.
@@ -1999,6 +1928,14 @@ class ClientBase(Calls):
         )
         await self._change(request, cluster_pb2.ResumeWorkerResponse, request_id)
 
+    async def server_info(self) -> ServerInfo:
+        """Returns the server's version and limits. You do not need credentials to call this method."""
+        request = worker_pb2.GetServerInfoRequest(
+        )
+        response = await self._connection.call(request, worker_pb2.GetServerInfoResponse)
+        result: ServerInfo = decode_server_info(response)
+        return result
+
     async def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
@@ -2356,6 +2293,51 @@ class ClientBase(Calls):
         )
         response = await self._connection.call(request, scheduling_pb2.GetDemandResponse)
         result: Demand = decode_demand(response)
+        return result
+
+    async def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
+        """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
+        changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
+        For a job that has not finished, the response is empty.
+
+        Args:
+            job_id: The ID of the job. You can also identify the job by its key.
+            from_step: Previews a retry from this step.
+            from_start: Previews a retry from the beginning.
+            keep_steps: Previews a retry that keeps the results of all steps except the one in `from_step`.
+            force: Previews a retry that goes ahead although some of the job's work may not have been undone.
+        """
+        request = step_pb2.PreviewRetryRequest(
+            job_id=job_ref_text(job_id),
+            from_step=from_step,
+            from_start=from_start,
+            keep_steps=keep_steps,
+            force=force,
+        )
+        response = await self._connection.call(request, step_pb2.PreviewRetryResponse)
+        result: PreviewRetryResult = decode_preview_retry_result(response)
+        return result
+
+    async def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
+        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
+        record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
+        has finished.
+
+        Args:
+            job_id: The ID of the job. You can also identify the job by its key.
+            name: The name of the signals to delete.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The number of signals that were deleted.
+        """
+        request = step_pb2.DeleteSignalsRequest(
+            job_id=job_ref_text(job_id),
+            name=name,
+        )
+        response = await self._change(request, step_pb2.DeleteSignalsResponse, request_id)
+        result: int = response.deleted
         return result
 
     async def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
@@ -2947,14 +2929,6 @@ class SyncBatchesBase(SyncCalls):
         """
         return run(self._calls.chain(chain_id))
 
-    def chains(self, state: Literal["running", "completed", "exited", "failed", "cancelled"] | None = None) -> Iterator[ChainInfo]:
-        """Iterates over chains, newest first.
-
-        Args:
-            state: Returns only chains in this state. By default you get all chains.
-        """
-        return iterate(self._calls.chains(state=state))
-
     def dependencies(self, job_id: JobRef) -> Dependencies:
         """Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with
         `NOT_FOUND` if the job does not exist.
@@ -3386,40 +3360,6 @@ class SyncClientBase(SyncCalls):
 
     _calls: ClientBase
 
-    def server_info(self) -> ServerInfo:
-        """Returns the server's version and limits. You do not need credentials to call this method."""
-        return run(self._calls.server_info())
-
-    def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
-        """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
-        changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
-        For a job that has not finished, the response is empty.
-
-        Args:
-            job_id: The ID of the job. You can also identify the job by its key.
-            from_step: Previews a retry from this step.
-            from_start: Previews a retry from the beginning.
-            keep_steps: Previews a retry that keeps the results of all steps except the one in `from_step`.
-            force: Previews a retry that goes ahead although some of the job's work may not have been undone.
-        """
-        return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force))
-
-    def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
-        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
-        record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
-        has finished.
-
-        Args:
-            job_id: The ID of the job. You can also identify the job by its key.
-            name: The name of the signals to delete.
-            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
-                within an hour.
-
-        Returns:
-            The number of signals that were deleted.
-        """
-        return run(self._calls.delete_signals(job_id, name, request_id=request_id))
-
     def explain(self, job_id: JobRef) -> Explanation:
         """Returns every reason why a job is not running, along with its position in the queue and its estimated
         start time. If the job is running or has finished, the response says so.
@@ -3691,6 +3631,10 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.resume_worker(worker_id, request_id=request_id))
 
+    def server_info(self) -> ServerInfo:
+        """Returns the server's version and limits. You do not need credentials to call this method."""
+        return run(self._calls.server_info())
+
     def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> str | None:
         """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
         back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
@@ -3960,6 +3904,36 @@ class SyncClientBase(SyncCalls):
                 the maximum is 10,000.
         """
         return run(self._calls.demand(queues, max=max))
+
+    def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
+        """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
+        changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
+        For a job that has not finished, the response is empty.
+
+        Args:
+            job_id: The ID of the job. You can also identify the job by its key.
+            from_step: Previews a retry from this step.
+            from_start: Previews a retry from the beginning.
+            keep_steps: Previews a retry that keeps the results of all steps except the one in `from_step`.
+            force: Previews a retry that goes ahead although some of the job's work may not have been undone.
+        """
+        return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force))
+
+    def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
+        """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
+        record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job
+        has finished.
+
+        Args:
+            job_id: The ID of the job. You can also identify the job by its key.
+            name: The name of the signals to delete.
+            request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
+                within an hour.
+
+        Returns:
+            The number of signals that were deleted.
+        """
+        return run(self._calls.delete_signals(job_id, name, request_id=request_id))
 
     def set_retention(self, queue: str, *, completed: Duration | None = None, dead: Duration | None = None, cancelled: Duration | None = None, max_bytes: int | None = None, request_id: str | None = None) -> None:
         """Sets how long a queue keeps its finished jobs, and how much disk space they may use. Settings that you

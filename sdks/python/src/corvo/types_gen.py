@@ -13,7 +13,7 @@ from typing import Any, Generic, Literal
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, subscription_pb2, undelete_pb2, webhook_pb2, worker_pb2
+from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk_pb2, cluster_pb2, dev_pb2, event_pb2, explain_pb2, hold_pb2, job_pb2, limit_pb2, live_pb2, namespace_pb2, output_pb2, queue_pb2, schedule_pb2, scheduling_pb2, search_pb2, stats_pb2, step_pb2, storage_pb2, undelete_pb2, webhook_pb2, worker_pb2
 
 from . import conversions as convert
 from .conversions import Duration
@@ -48,10 +48,6 @@ __all__ = [
 
 Result = TypeVar("Result", default=Any)
 
-StepKind = Literal["run", "wait", "call", "question", "rollback"]
-"""What a step does."""
-StepState = Literal["open", "completed", "failed", "cancelled"]
-"""The state of a step."""
 WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling"]
 """A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
 details.
@@ -74,6 +70,10 @@ CatchUp = Literal["last", "none", "all"]
 """What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
 than a minute late, not counting jitter.
 """
+StepKind = Literal["run", "wait", "call", "question", "rollback"]
+"""What a step does."""
+StepState = Literal["open", "completed", "failed", "cancelled"]
+"""The state of a step."""
 Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"]
 """How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
 together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter`
@@ -103,85 +103,6 @@ BulkAction = Literal["retry", "delete", "cancel", "move", "requeue", "change_pri
 in its `holds`. Both actions skip a job that got a new hold after this request or `search.preview` selected it.
 They never answer a step's question or grant a budget reservation.
 """
-
-
-@dataclass(frozen=True, slots=True)
-class ServerInfo:
-    """A server's version and limits.
-
-    Attributes:
-        server_version: The server's version, for example `0.5.0`.
-        api_version: The version of the API that the server implements.
-        payload_bytes_max: The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If
-            it is 0, only the 16 MiB limit on requests applies.
-        features: The optional features that the server supports, such as `flow`, `time_limit` and
-            `watch_leases`. If an older server does not list a feature, it ignores that feature's options.
-    """
-
-    server_version: str
-    api_version: str
-    payload_bytes_max: int
-    features: list[str]
-
-
-def decode_server_info(message: worker_pb2.GetServerInfoResponse) -> ServerInfo:
-    return ServerInfo(
-        server_version=message.server_version,
-        api_version=message.api_version,
-        payload_bytes_max=message.payload_bytes_max,
-        features=[item for item in message.features],
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class PreviewRetryResult:
-    """The result of `preview_retry`. Both lists are in the order in which the steps were created.
-
-    Attributes:
-        repeated_steps: The steps that run again or continue when the handler reaches them.
-        kept_steps: The steps that the retry does not run again. The handler gets their recorded result or
-            error instead.
-    """
-
-    repeated_steps: list[PreviewedStep]
-    kept_steps: list[PreviewedStep]
-
-
-def decode_preview_retry_result(message: step_pb2.PreviewRetryResponse) -> PreviewRetryResult:
-    return PreviewRetryResult(
-        repeated_steps=[decode_previewed_step(item) for item in message.repeated_steps],
-        kept_steps=[decode_previewed_step(item) for item in message.kept_steps],
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class PreviewedStep:
-    """What a retry does with one step.
-
-    Attributes:
-        name: The step's name.
-        kind: What the step does.
-        state: The step's state before the retry.
-        new_key: True if the step's function gets a new idempotency key, so that other services perform its
-            action a second time. The retry gives a new key to a completed function that runs again. It can also
-            give one to a failed or cancelled function, if the handler went on to further steps afterwards. For a
-            step that started a child job, this field is true if the retry starts a new child, and false if the
-            same child resumes.
-    """
-
-    name: str
-    kind: StepKind
-    state: StepState
-    new_key: bool
-
-
-def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
-    return PreviewedStep(
-        name=message.name,
-        kind=convert.enum_word(step_pb2.StepKind, "STEP_KIND_", message.kind),
-        state=convert.enum_word(step_pb2.StepState, "STEP_STATE_", message.state),
-        new_key=message.new_key,
-    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -1728,6 +1649,34 @@ def decode_audit_metadata(message: auth_pb2.AuditMetadata) -> AuditMetadata:
     return AuditMetadata(
         duration=message.duration_ms / 1000,
         query=message.query,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class ServerInfo:
+    """A server's version and limits.
+
+    Attributes:
+        server_version: The server's version, for example `0.5.0`.
+        api_version: The version of the API that the server implements.
+        payload_bytes_max: The maximum size of a job's payload in bytes, as set by `--max-payload-size`. If
+            it is 0, only the 16 MiB limit on requests applies.
+        features: The optional features that the server supports, such as `flow`, `time_limit` and
+            `watch_leases`. If an older server does not list a feature, it ignores that feature's options.
+    """
+
+    server_version: str
+    api_version: str
+    payload_bytes_max: int
+    features: list[str]
+
+
+def decode_server_info(message: worker_pb2.GetServerInfoResponse) -> ServerInfo:
+    return ServerInfo(
+        server_version=message.server_version,
+        api_version=message.api_version,
+        payload_bytes_max=message.payload_bytes_max,
+        features=[item for item in message.features],
     )
 
 
@@ -3578,6 +3527,57 @@ def decode_demand(message: scheduling_pb2.GetDemandResponse) -> Demand:
 
 
 @dataclass(frozen=True, slots=True)
+class PreviewRetryResult:
+    """The result of `preview_retry`. Both lists are in the order in which the steps were created.
+
+    Attributes:
+        repeated_steps: The steps that run again or continue when the handler reaches them.
+        kept_steps: The steps that the retry does not run again. The handler gets their recorded result or
+            error instead.
+    """
+
+    repeated_steps: list[PreviewedStep]
+    kept_steps: list[PreviewedStep]
+
+
+def decode_preview_retry_result(message: step_pb2.PreviewRetryResponse) -> PreviewRetryResult:
+    return PreviewRetryResult(
+        repeated_steps=[decode_previewed_step(item) for item in message.repeated_steps],
+        kept_steps=[decode_previewed_step(item) for item in message.kept_steps],
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class PreviewedStep:
+    """What a retry does with one step.
+
+    Attributes:
+        name: The step's name.
+        kind: What the step does.
+        state: The step's state before the retry.
+        new_key: True if the step's function gets a new idempotency key, so that other services perform its
+            action a second time. The retry gives a new key to a completed function that runs again. It can also
+            give one to a failed or cancelled function, if the handler went on to further steps afterwards. For a
+            step that started a child job, this field is true if the retry starts a new child, and false if the
+            same child resumes.
+    """
+
+    name: str
+    kind: StepKind
+    state: StepState
+    new_key: bool
+
+
+def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
+    return PreviewedStep(
+        name=message.name,
+        kind=convert.enum_word(step_pb2.StepKind, "STEP_KIND_", message.kind),
+        state=convert.enum_word(step_pb2.StepState, "STEP_STATE_", message.state),
+        new_key=message.new_key,
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class WebhookInfo:
     """A webhook with its settings and delivery statistics.
 
@@ -3722,6 +3722,40 @@ def decode_webhook_delivery(message: webhook_pb2.WebhookDelivery) -> WebhookDeli
 
 
 @dataclass(frozen=True, slots=True)
+class Restored:
+    """A summary of the backup that was restored.
+
+    Attributes:
+        content_digest: A hash of the restored data. It equals the hash that the original node had when it
+            created the backup.
+        live_jobs: The number of unfinished jobs in the backup.
+        finished_jobs: The number of completed, dead and cancelled jobs in the backup.
+        queues: The number of queues in the backup.
+        cluster_id: The ID of the cluster that created the backup.
+        warnings: Warnings about API keys that the restore makes valid, such as keys that were revoked after
+            the backup was created.
+    """
+
+    content_digest: str
+    live_jobs: int
+    finished_jobs: int
+    queues: int
+    cluster_id: str
+    warnings: list[str]
+
+
+def decode_restored(message: admin_pb2.RestoreResponse) -> Restored:
+    return Restored(
+        content_digest=message.content_digest,
+        live_jobs=message.live_jobs,
+        finished_jobs=message.finished_jobs,
+        queues=message.queues,
+        cluster_id=message.cluster_id,
+        warnings=[item for item in message.warnings],
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class Artifact:
     """A link to a file that a job produced.
 
@@ -3788,40 +3822,6 @@ def decode_batch_counts(message: worker_pb2.BatchCounts) -> BatchCounts:
         failed=message.failed,
         cancelled=message.cancelled,
         deleted=message.deleted,
-    )
-
-
-@dataclass(frozen=True, slots=True)
-class Restored:
-    """A summary of the backup that was restored.
-
-    Attributes:
-        content_digest: A hash of the restored data. It equals the hash that the original node had when it
-            created the backup.
-        live_jobs: The number of unfinished jobs in the backup.
-        finished_jobs: The number of completed, dead and cancelled jobs in the backup.
-        queues: The number of queues in the backup.
-        cluster_id: The ID of the cluster that created the backup.
-        warnings: Warnings about API keys that the restore makes valid, such as keys that were revoked after
-            the backup was created.
-    """
-
-    content_digest: str
-    live_jobs: int
-    finished_jobs: int
-    queues: int
-    cluster_id: str
-    warnings: list[str]
-
-
-def decode_restored(message: admin_pb2.RestoreResponse) -> Restored:
-    return Restored(
-        content_digest=message.content_digest,
-        live_jobs=message.live_jobs,
-        finished_jobs=message.finished_jobs,
-        queues=message.queues,
-        cluster_id=message.cluster_id,
-        warnings=[item for item in message.warnings],
     )
 
 

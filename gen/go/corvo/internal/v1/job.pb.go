@@ -380,14 +380,12 @@ func (x *JobDocument) GetLateMs() uint32 {
 // What a step's next run takes over from records that a retry or a revision has removed.
 type StepCarryOver struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The step's name. It is empty in the row that has `key_prefix`.
+	// The step's name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// How often the step's function was made to run again after it had completed.
 	Generation uint32 `protobuf:"varint,2,opt,name=generation,proto3" json:"generation,omitempty"`
 	// The deadline of a wait that was cancelled with its job, in Unix milliseconds, or 0.
-	DeadlineMs float64 `protobuf:"fixed64,3,opt,name=deadline_ms,json=deadlineMs,proto3" json:"deadline_ms,omitempty"`
-	// The same as `ExportedWorkflow.key_prefix`, for an imported job.
-	KeyPrefix     string `protobuf:"bytes,4,opt,name=key_prefix,json=keyPrefix,proto3" json:"key_prefix,omitempty"`
+	DeadlineMs    float64 `protobuf:"fixed64,3,opt,name=deadline_ms,json=deadlineMs,proto3" json:"deadline_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -441,13 +439,6 @@ func (x *StepCarryOver) GetDeadlineMs() float64 {
 		return x.DeadlineMs
 	}
 	return 0
-}
-
-func (x *StepCarryOver) GetKeyPrefix() string {
-	if x != nil {
-		return x.KeyPrefix
-	}
-	return ""
 }
 
 // The totals of a job's descendants, which the job takes into the archive and brings back when it is retried.
@@ -706,79 +697,6 @@ func (x *Lineage) GetMaxCostNanos() float64 {
 	return 0
 }
 
-// A `Lineage` as an export has it, which does not depend on the server or the namespace.
-type ExportedLineage struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The IDs of the unfinished ancestors, outermost first.
-	Ancestors []string `protobuf:"bytes,1,rep,name=ancestors,proto3" json:"ancestors,omitempty"`
-	// The names of the ancestors' queues, without their namespace.
-	Queues []string `protobuf:"bytes,2,rep,name=queues,proto3" json:"queues,omitempty"`
-	// The same as `Lineage.tags`.
-	Tags []string `protobuf:"bytes,3,rep,name=tags,proto3" json:"tags,omitempty"`
-	// The lowest `max_cost_usd` of the ancestors, or 0 if none of them has one.
-	MaxCostUsd    float64 `protobuf:"fixed64,4,opt,name=max_cost_usd,json=maxCostUsd,proto3" json:"max_cost_usd,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *ExportedLineage) Reset() {
-	*x = ExportedLineage{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *ExportedLineage) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*ExportedLineage) ProtoMessage() {}
-
-func (x *ExportedLineage) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use ExportedLineage.ProtoReflect.Descriptor instead.
-func (*ExportedLineage) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
-}
-
-func (x *ExportedLineage) GetAncestors() []string {
-	if x != nil {
-		return x.Ancestors
-	}
-	return nil
-}
-
-func (x *ExportedLineage) GetQueues() []string {
-	if x != nil {
-		return x.Queues
-	}
-	return nil
-}
-
-func (x *ExportedLineage) GetTags() []string {
-	if x != nil {
-		return x.Tags
-	}
-	return nil
-}
-
-func (x *ExportedLineage) GetMaxCostUsd() float64 {
-	if x != nil {
-		return x.MaxCostUsd
-	}
-	return 0
-}
-
 // One iteration of an agent job, from its ack.
 type IterationRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -804,7 +722,7 @@ type IterationRecord struct {
 
 func (x *IterationRecord) Reset() {
 	*x = IterationRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +734,7 @@ func (x *IterationRecord) String() string {
 func (*IterationRecord) ProtoMessage() {}
 
 func (x *IterationRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +747,7 @@ func (x *IterationRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IterationRecord.ProtoReflect.Descriptor instead.
 func (*IterationRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *IterationRecord) GetId() uint32 {
@@ -911,7 +829,7 @@ type JobFailure struct {
 
 func (x *JobFailure) Reset() {
 	*x = JobFailure{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -923,7 +841,7 @@ func (x *JobFailure) String() string {
 func (*JobFailure) ProtoMessage() {}
 
 func (x *JobFailure) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -936,7 +854,7 @@ func (x *JobFailure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobFailure.ProtoReflect.Descriptor instead.
 func (*JobFailure) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *JobFailure) GetAttempt() uint32 {
@@ -1033,7 +951,7 @@ type ArchivedJob struct {
 
 func (x *ArchivedJob) Reset() {
 	*x = ArchivedJob{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1045,7 +963,7 @@ func (x *ArchivedJob) String() string {
 func (*ArchivedJob) ProtoMessage() {}
 
 func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1058,7 +976,7 @@ func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedJob.ProtoReflect.Descriptor instead.
 func (*ArchivedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ArchivedJob) GetSeq() uint64 {
@@ -1200,7 +1118,7 @@ type OwnedRecord struct {
 
 func (x *OwnedRecord) Reset() {
 	*x = OwnedRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1212,7 +1130,7 @@ func (x *OwnedRecord) String() string {
 func (*OwnedRecord) ProtoMessage() {}
 
 func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1225,7 +1143,7 @@ func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnedRecord.ProtoReflect.Descriptor instead.
 func (*OwnedRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *OwnedRecord) GetKind() uint32 {
@@ -1255,7 +1173,7 @@ type PausedPattern struct {
 
 func (x *PausedPattern) Reset() {
 	*x = PausedPattern{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1267,7 +1185,7 @@ func (x *PausedPattern) String() string {
 func (*PausedPattern) ProtoMessage() {}
 
 func (x *PausedPattern) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1280,7 +1198,7 @@ func (x *PausedPattern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedPattern.ProtoReflect.Descriptor instead.
 func (*PausedPattern) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PausedPattern) GetActor() string {
@@ -1343,16 +1261,14 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x06totals\x18C \x01(\fR\x06totals\x12*\n" +
 	"\x10uncertain_before\x18\xa5\x01 \x01(\rR\x0funcertainBefore\x12\x1b\n" +
 	"\tlinger_ms\x18K \x01(\rR\blingerMs\x12\x17\n" +
-	"\alate_ms\x18L \x01(\rR\x06lateMs:\x06\x9a\xb5\x18\x02\b\x01\"\x83\x01\n" +
+	"\alate_ms\x18L \x01(\rR\x06lateMs:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
 	"\rStepCarryOver\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x02 \x01(\rR\n" +
 	"generation\x12\x1f\n" +
 	"\vdeadline_ms\x18\x03 \x01(\x01R\n" +
-	"deadlineMs\x12\x1d\n" +
-	"\n" +
-	"key_prefix\x18\x04 \x01(\tR\tkeyPrefix\"\xef\x01\n" +
+	"deadlineMs\"\xef\x01\n" +
 	"\x0eArchivedTotals\x12\x1c\n" +
 	"\tnamespace\x18\x01 \x01(\tR\tnamespace\x12)\n" +
 	"\x10descendant_nanos\x18\x02 \x01(\x01R\x0fdescendantNanos\x12\x1d\n" +
@@ -1369,13 +1285,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\tancestors\x18\x01 \x03(\x01R\tancestors\x12\x16\n" +
 	"\x06queues\x18\x02 \x03(\tR\x06queues\x12\x12\n" +
 	"\x04tags\x18\x03 \x03(\tR\x04tags\x12$\n" +
-	"\x0emax_cost_nanos\x18\x04 \x01(\x01R\fmaxCostNanos\"}\n" +
-	"\x0fExportedLineage\x12\x1c\n" +
-	"\tancestors\x18\x01 \x03(\tR\tancestors\x12\x16\n" +
-	"\x06queues\x18\x02 \x03(\tR\x06queues\x12\x12\n" +
-	"\x04tags\x18\x03 \x03(\tR\x04tags\x12 \n" +
-	"\fmax_cost_usd\x18\x04 \x01(\x01R\n" +
-	"maxCostUsd\"\xff\x01\n" +
+	"\x0emax_cost_nanos\x18\x04 \x01(\x01R\fmaxCostNanos\"\xff\x01\n" +
 	"\x0fIterationRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12\x1c\n" +
 	"\titeration\x18\x02 \x01(\rR\titeration\x12\x16\n" +
@@ -1438,7 +1348,7 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
 	(*StepCarryOver)(nil),   // 1: corvo.internal.v1.StepCarryOver
@@ -1446,18 +1356,17 @@ var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*CoveringBudgets)(nil), // 3: corvo.internal.v1.CoveringBudgets
 	(*HoldList)(nil),        // 4: corvo.internal.v1.HoldList
 	(*Lineage)(nil),         // 5: corvo.internal.v1.Lineage
-	(*ExportedLineage)(nil), // 6: corvo.internal.v1.ExportedLineage
-	(*IterationRecord)(nil), // 7: corvo.internal.v1.IterationRecord
-	(*JobFailure)(nil),      // 8: corvo.internal.v1.JobFailure
-	(*ArchivedJob)(nil),     // 9: corvo.internal.v1.ArchivedJob
-	(*OwnedRecord)(nil),     // 10: corvo.internal.v1.OwnedRecord
-	(*PausedPattern)(nil),   // 11: corvo.internal.v1.PausedPattern
-	(*v1.Hold)(nil),         // 12: corvo.v1.Hold
+	(*IterationRecord)(nil), // 6: corvo.internal.v1.IterationRecord
+	(*JobFailure)(nil),      // 7: corvo.internal.v1.JobFailure
+	(*ArchivedJob)(nil),     // 8: corvo.internal.v1.ArchivedJob
+	(*OwnedRecord)(nil),     // 9: corvo.internal.v1.OwnedRecord
+	(*PausedPattern)(nil),   // 10: corvo.internal.v1.PausedPattern
+	(*v1.Hold)(nil),         // 11: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
-	8,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	12, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
-	10, // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
+	7,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
+	11, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	9,  // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
 	3,  // [3:3] is the sub-list for method output_type
 	3,  // [3:3] is the sub-list for method input_type
 	3,  // [3:3] is the sub-list for extension type_name
@@ -1476,7 +1385,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

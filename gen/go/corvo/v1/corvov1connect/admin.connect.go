@@ -68,8 +68,8 @@ type AdminServiceClient interface {
 	// allowed to create backups, the JSON also contains a full backup.
 	ExportJobs(context.Context, *connect.Request[v1.ExportJobsRequest]) (*connect.ServerStreamForClient[v1.ExportJobsResponse], error)
 	// Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-	// existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
-	// `POST /api/v1/admin/restore`.
+	// existing jobs are not affected. If a job has steps, signals, a parent step or an unmet dependency, the request fails
+	// before it adds anything, unless you set `skip_workflows`. Over REST, use `POST /api/v1/admin/restore`.
 	ImportJobs(context.Context, *connect.Request[v1.ImportJobsRequest]) (*connect.Response[v1.ImportJobsResponse], error)
 	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
 	// freed in the background. For files that also hold other jobs, this can take as long as the server's
@@ -191,8 +191,8 @@ type AdminServiceHandler interface {
 	// allowed to create backups, the JSON also contains a full backup.
 	ExportJobs(context.Context, *connect.Request[v1.ExportJobsRequest], *connect.ServerStream[v1.ExportJobsResponse]) error
 	// Imports jobs from the JSON that `ExportJobs` produces. Each job is enqueued as a new job with a new ID, and
-	// existing jobs are not affected. An unfinished job keeps its steps, unread signals and children. Over REST, use
-	// `POST /api/v1/admin/restore`.
+	// existing jobs are not affected. If a job has steps, signals, a parent step or an unmet dependency, the request fails
+	// before it adds anything, unless you set `skip_workflows`. Over REST, use `POST /api/v1/admin/restore`.
 	ImportJobs(context.Context, *connect.Request[v1.ImportJobsRequest]) (*connect.Response[v1.ImportJobsResponse], error)
 	// Deletes finished jobs in all namespaces, to free disk space. It works even when the disk is full. The space is
 	// freed in the background. For files that also hold other jobs, this can take as long as the server's

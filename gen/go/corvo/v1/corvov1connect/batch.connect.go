@@ -47,8 +47,6 @@ const (
 	BatchServiceListBatchesProcedure = "/corvo.v1.BatchService/ListBatches"
 	// BatchServiceGetChainProcedure is the fully-qualified name of the BatchService's GetChain RPC.
 	BatchServiceGetChainProcedure = "/corvo.v1.BatchService/GetChain"
-	// BatchServiceListChainsProcedure is the fully-qualified name of the BatchService's ListChains RPC.
-	BatchServiceListChainsProcedure = "/corvo.v1.BatchService/ListChains"
 	// BatchServiceGetDependenciesProcedure is the fully-qualified name of the BatchService's
 	// GetDependencies RPC.
 	BatchServiceGetDependenciesProcedure = "/corvo.v1.BatchService/GetDependencies"
@@ -72,8 +70,6 @@ type BatchServiceClient interface {
 	ListBatches(context.Context, *connect.Request[v1.ListBatchesRequest]) (*connect.Response[v1.ListBatchesResponse], error)
 	// Returns a chain with its state and the jobs of its steps.
 	GetChain(context.Context, *connect.Request[v1.GetChainRequest]) (*connect.Response[v1.GetChainResponse], error)
-	// Returns a page of chains, newest first.
-	ListChains(context.Context, *connect.Request[v1.ListChainsRequest]) (*connect.Response[v1.ListChainsResponse], error)
 	// Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND` if the
 	// job does not exist.
 	GetDependencies(context.Context, *connect.Request[v1.GetDependenciesRequest]) (*connect.Response[v1.GetDependenciesResponse], error)
@@ -125,13 +121,6 @@ func NewBatchServiceClient(httpClient connect.HTTPClient, baseURL string, opts .
 			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 			connect.WithClientOptions(opts...),
 		),
-		listChains: connect.NewClient[v1.ListChainsRequest, v1.ListChainsResponse](
-			httpClient,
-			baseURL+BatchServiceListChainsProcedure,
-			connect.WithSchema(batchServiceMethods.ByName("ListChains")),
-			connect.WithIdempotency(connect.IdempotencyNoSideEffects),
-			connect.WithClientOptions(opts...),
-		),
 		getDependencies: connect.NewClient[v1.GetDependenciesRequest, v1.GetDependenciesResponse](
 			httpClient,
 			baseURL+BatchServiceGetDependenciesProcedure,
@@ -156,7 +145,6 @@ type batchServiceClient struct {
 	getBatch        *connect.Client[v1.GetBatchRequest, v1.GetBatchResponse]
 	listBatches     *connect.Client[v1.ListBatchesRequest, v1.ListBatchesResponse]
 	getChain        *connect.Client[v1.GetChainRequest, v1.GetChainResponse]
-	listChains      *connect.Client[v1.ListChainsRequest, v1.ListChainsResponse]
 	getDependencies *connect.Client[v1.GetDependenciesRequest, v1.GetDependenciesResponse]
 	getChildren     *connect.Client[v1.GetChildrenRequest, v1.GetChildrenResponse]
 }
@@ -186,11 +174,6 @@ func (c *batchServiceClient) GetChain(ctx context.Context, req *connect.Request[
 	return c.getChain.CallUnary(ctx, req)
 }
 
-// ListChains calls corvo.v1.BatchService.ListChains.
-func (c *batchServiceClient) ListChains(ctx context.Context, req *connect.Request[v1.ListChainsRequest]) (*connect.Response[v1.ListChainsResponse], error) {
-	return c.listChains.CallUnary(ctx, req)
-}
-
 // GetDependencies calls corvo.v1.BatchService.GetDependencies.
 func (c *batchServiceClient) GetDependencies(ctx context.Context, req *connect.Request[v1.GetDependenciesRequest]) (*connect.Response[v1.GetDependenciesResponse], error) {
 	return c.getDependencies.CallUnary(ctx, req)
@@ -216,8 +199,6 @@ type BatchServiceHandler interface {
 	ListBatches(context.Context, *connect.Request[v1.ListBatchesRequest]) (*connect.Response[v1.ListBatchesResponse], error)
 	// Returns a chain with its state and the jobs of its steps.
 	GetChain(context.Context, *connect.Request[v1.GetChainRequest]) (*connect.Response[v1.GetChainResponse], error)
-	// Returns a page of chains, newest first.
-	ListChains(context.Context, *connect.Request[v1.ListChainsRequest]) (*connect.Response[v1.ListChainsResponse], error)
 	// Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND` if the
 	// job does not exist.
 	GetDependencies(context.Context, *connect.Request[v1.GetDependenciesRequest]) (*connect.Response[v1.GetDependenciesResponse], error)
@@ -265,13 +246,6 @@ func NewBatchServiceHandler(svc BatchServiceHandler, opts ...connect.HandlerOpti
 		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
 		connect.WithHandlerOptions(opts...),
 	)
-	batchServiceListChainsHandler := connect.NewUnaryHandler(
-		BatchServiceListChainsProcedure,
-		svc.ListChains,
-		connect.WithSchema(batchServiceMethods.ByName("ListChains")),
-		connect.WithIdempotency(connect.IdempotencyNoSideEffects),
-		connect.WithHandlerOptions(opts...),
-	)
 	batchServiceGetDependenciesHandler := connect.NewUnaryHandler(
 		BatchServiceGetDependenciesProcedure,
 		svc.GetDependencies,
@@ -298,8 +272,6 @@ func NewBatchServiceHandler(svc BatchServiceHandler, opts ...connect.HandlerOpti
 			batchServiceListBatchesHandler.ServeHTTP(w, r)
 		case BatchServiceGetChainProcedure:
 			batchServiceGetChainHandler.ServeHTTP(w, r)
-		case BatchServiceListChainsProcedure:
-			batchServiceListChainsHandler.ServeHTTP(w, r)
 		case BatchServiceGetDependenciesProcedure:
 			batchServiceGetDependenciesHandler.ServeHTTP(w, r)
 		case BatchServiceGetChildrenProcedure:
@@ -331,10 +303,6 @@ func (UnimplementedBatchServiceHandler) ListBatches(context.Context, *connect.Re
 
 func (UnimplementedBatchServiceHandler) GetChain(context.Context, *connect.Request[v1.GetChainRequest]) (*connect.Response[v1.GetChainResponse], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.BatchService.GetChain is not implemented"))
-}
-
-func (UnimplementedBatchServiceHandler) ListChains(context.Context, *connect.Request[v1.ListChainsRequest]) (*connect.Response[v1.ListChainsResponse], error) {
-	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("corvo.v1.BatchService.ListChains is not implemented"))
 }
 
 func (UnimplementedBatchServiceHandler) GetDependencies(context.Context, *connect.Request[v1.GetDependenciesRequest]) (*connect.Response[v1.GetDependenciesResponse], error) {

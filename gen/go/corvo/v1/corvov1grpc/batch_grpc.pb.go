@@ -28,7 +28,6 @@ const (
 	BatchService_GetBatch_FullMethodName        = "/corvo.v1.BatchService/GetBatch"
 	BatchService_ListBatches_FullMethodName     = "/corvo.v1.BatchService/ListBatches"
 	BatchService_GetChain_FullMethodName        = "/corvo.v1.BatchService/GetChain"
-	BatchService_ListChains_FullMethodName      = "/corvo.v1.BatchService/ListChains"
 	BatchService_GetDependencies_FullMethodName = "/corvo.v1.BatchService/GetDependencies"
 	BatchService_GetChildren_FullMethodName     = "/corvo.v1.BatchService/GetChildren"
 )
@@ -53,8 +52,6 @@ type BatchServiceClient interface {
 	ListBatches(ctx context.Context, in *ListBatchesRequest, opts ...grpc.CallOption) (*ListBatchesResponse, error)
 	// Returns a chain with its state and the jobs of its steps.
 	GetChain(ctx context.Context, in *GetChainRequest, opts ...grpc.CallOption) (*GetChainResponse, error)
-	// Returns a page of chains, newest first.
-	ListChains(ctx context.Context, in *ListChainsRequest, opts ...grpc.CallOption) (*ListChainsResponse, error)
 	// Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND` if the
 	// job does not exist.
 	GetDependencies(ctx context.Context, in *GetDependenciesRequest, opts ...grpc.CallOption) (*GetDependenciesResponse, error)
@@ -120,16 +117,6 @@ func (c *batchServiceClient) GetChain(ctx context.Context, in *GetChainRequest, 
 	return out, nil
 }
 
-func (c *batchServiceClient) ListChains(ctx context.Context, in *ListChainsRequest, opts ...grpc.CallOption) (*ListChainsResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListChainsResponse)
-	err := c.cc.Invoke(ctx, BatchService_ListChains_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *batchServiceClient) GetDependencies(ctx context.Context, in *GetDependenciesRequest, opts ...grpc.CallOption) (*GetDependenciesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetDependenciesResponse)
@@ -170,8 +157,6 @@ type BatchServiceServer interface {
 	ListBatches(context.Context, *ListBatchesRequest) (*ListBatchesResponse, error)
 	// Returns a chain with its state and the jobs of its steps.
 	GetChain(context.Context, *GetChainRequest) (*GetChainResponse, error)
-	// Returns a page of chains, newest first.
-	ListChains(context.Context, *ListChainsRequest) (*ListChainsResponse, error)
 	// Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND` if the
 	// job does not exist.
 	GetDependencies(context.Context, *GetDependenciesRequest) (*GetDependenciesResponse, error)
@@ -201,9 +186,6 @@ func (UnimplementedBatchServiceServer) ListBatches(context.Context, *ListBatches
 }
 func (UnimplementedBatchServiceServer) GetChain(context.Context, *GetChainRequest) (*GetChainResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetChain not implemented")
-}
-func (UnimplementedBatchServiceServer) ListChains(context.Context, *ListChainsRequest) (*ListChainsResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method ListChains not implemented")
 }
 func (UnimplementedBatchServiceServer) GetDependencies(context.Context, *GetDependenciesRequest) (*GetDependenciesResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetDependencies not implemented")
@@ -322,24 +304,6 @@ func _BatchService_GetChain_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
-func _BatchService_ListChains_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ListChainsRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(BatchServiceServer).ListChains(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: BatchService_ListChains_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(BatchServiceServer).ListChains(ctx, req.(*ListChainsRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _BatchService_GetDependencies_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetDependenciesRequest)
 	if err := dec(in); err != nil {
@@ -402,10 +366,6 @@ var BatchService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "GetChain",
 			Handler:    _BatchService_GetChain_Handler,
-		},
-		{
-			MethodName: "ListChains",
-			Handler:    _BatchService_ListChains_Handler,
 		},
 		{
 			MethodName: "GetDependencies",

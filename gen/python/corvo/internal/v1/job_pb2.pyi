@@ -87,12 +87,10 @@ class StepCarryOver(_message.Message):
     NAME_FIELD_NUMBER: _ClassVar[int]
     GENERATION_FIELD_NUMBER: _ClassVar[int]
     DEADLINE_MS_FIELD_NUMBER: _ClassVar[int]
-    KEY_PREFIX_FIELD_NUMBER: _ClassVar[int]
     name: str
     generation: int
     deadline_ms: float
-    key_prefix: str
-    def __init__(self, name: _Optional[str] = ..., generation: _Optional[int] = ..., deadline_ms: _Optional[float] = ..., key_prefix: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., generation: _Optional[int] = ..., deadline_ms: _Optional[float] = ...) -> None: ...
 
 class ArchivedTotals(_message.Message):
     __slots__ = ()
@@ -133,18 +131,6 @@ class Lineage(_message.Message):
     tags: _containers.RepeatedScalarFieldContainer[str]
     max_cost_nanos: float
     def __init__(self, ancestors: _Optional[_Iterable[float]] = ..., queues: _Optional[_Iterable[str]] = ..., tags: _Optional[_Iterable[str]] = ..., max_cost_nanos: _Optional[float] = ...) -> None: ...
-
-class ExportedLineage(_message.Message):
-    __slots__ = ()
-    ANCESTORS_FIELD_NUMBER: _ClassVar[int]
-    QUEUES_FIELD_NUMBER: _ClassVar[int]
-    TAGS_FIELD_NUMBER: _ClassVar[int]
-    MAX_COST_USD_FIELD_NUMBER: _ClassVar[int]
-    ancestors: _containers.RepeatedScalarFieldContainer[str]
-    queues: _containers.RepeatedScalarFieldContainer[str]
-    tags: _containers.RepeatedScalarFieldContainer[str]
-    max_cost_usd: float
-    def __init__(self, ancestors: _Optional[_Iterable[str]] = ..., queues: _Optional[_Iterable[str]] = ..., tags: _Optional[_Iterable[str]] = ..., max_cost_usd: _Optional[float] = ...) -> None: ...
 
 class IterationRecord(_message.Message):
     __slots__ = ()

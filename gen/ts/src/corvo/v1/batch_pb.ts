@@ -22,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/batch.proto.
  */
 export const file_corvo_v1_batch: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9iYXRjaC5wcm90bxIIY29ydm8udjEi6gEKEkNyZWF0ZUJhdGNoUmVxdWVzdBIhCg5jYWxsYmFja19xdWV1ZRgBIAEoCUIJirUYBUACYP8BEioKFWNhbGxiYWNrX3BheWxvYWRfanNvbhgCIAEoCUILirUYBwgBOAHIAQESLgoQY2FsbGJhY2tfb3B0aW9ucxhkIAEoCzIULmNvcnZvLnYxLkpvYk9wdGlvbnMSGAoIb3Blbl9tYXgYbSABKA1CBoq1GAIgARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiSwoTQ3JlYXRlQmF0Y2hSZXNwb25zZRIYCghiYXRjaF9pZBgBIAEoCUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJtChBTZWFsQmF0Y2hSZXF1ZXN0EhwKCGJhdGNoX2lkGAEgASgJQgqKtRgGQARYAWBAEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJ0ChFTZWFsQmF0Y2hSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIrCgxjYWxsYmFja19qb2IYAiABKAsyFS5jb3J2by52MS5DYWxsYmFja0pvYhIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiIQoLQ2FsbGJhY2tKb2ISEgoCaWQYASABKAlCBoq1GAIYASI/Cg9HZXRCYXRjaFJlcXVlc3QSGAoIYmF0Y2hfaWQYASABKAlCBoq1GAJABBISCgltaW5faW5kZXgYvwEgASgEIk4KEEdldEJhdGNoUmVzcG9uc2USHgoFYmF0Y2gYASABKAsyDy5jb3J2by52MS5CYXRjaBIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEilQMKBUJhdGNoEhQKAmlkGAEgASgJQgiKtRgEGAFABBIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhUKBXRvdGFsGAMgASgDQgaKtRgCGAESFwoHcGVuZGluZxgEIAEoA0IGirUYAhgBEhkKCXN1Y2NlZWRlZBgFIAEoA0IGirUYAhgBEhYKBmZhaWxlZBgGIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgHIAEoA0IGirUYAhgBEhcKB2RlbGV0ZWQYCCABKANCBoq1GAIYARIeCg5jYWxsYmFja19xdWV1ZRgJIAEoCUIGirUYAkACEiUKFWNhbGxiYWNrX3BheWxvYWRfanNvbhgKIAEoCUIGirUYAggBEh8KD2NhbGxiYWNrX2pvYl9pZBgLIAEoCUIGirUYAkADEi4KCmNyZWF0ZWRfYXQYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDGNvbXBsZXRlZF9hdBgNIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAihwIKEkxpc3RCYXRjaGVzUmVxdWVzdBINCgVsaW1pdBgBIAEoBRKbAQoGY3Vyc29yGAIgASgJQooBirUYhQGSASFbMC05XXsxLDE1fShbLl1bMC05XXsxLDE1fSl7MCwxNX2qAV5JbnZhbGlkIGN1cnNvciAlOiBwYXNzIHRoZSB2YWx1ZSBmcm9tIHRoZSBwcmV2aW91cyByZXNwb25zZSwgb3Igb21pdCBpdCB0byBnZXQgdGhlIGZpcnN0IHBhZ2UuEjAKBXN0YXRlGAMgASgJQiGKtRgdigEEb3BlbooBB3J1bm5pbmeKAQljb21wbGV0ZWQSEgoJbWluX2luZGV4GL8BIAEoBCJrChNMaXN0QmF0Y2hlc1Jlc3BvbnNlEigKB2JhdGNoZXMYASADKAsyDy5jb3J2by52MS5CYXRjaEIGirUYAhgBEg4KBmN1cnNvchgCIAEoCRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiPwoPR2V0Q2hhaW5SZXF1ZXN0EhgKCGNoYWluX2lkGAEgASgJQgaKtRgCQAcSEgoJbWluX2luZGV4GL8BIAEoBCJSChBHZXRDaGFpblJlc3BvbnNlEiIKBWNoYWluGAEgASgLMhMuY29ydm8udjEuQ2hhaW5JbmZvEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKzAgoJQ2hhaW5JbmZvEhQKAmlkGAEgASgJQgiKtRgEGAFABBIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhQKBHN0ZXAYAyABKAVCBoq1GAIYARIuCgVzdGVwcxgEIAMoCzIXLmNvcnZvLnYxLkNoYWluU3RlcEluZm9CBoq1GAIYARIrCgpvbl9mYWlsdXJlGAUgASgLMhcuY29ydm8udjEuQ2hhaW5TdGVwSW5mbxIoCgdvbl9leGl0GAYgASgLMhcuY29ydm8udjEuQ2hhaW5TdGVwSW5mbxIuCgpjcmVhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghlbmRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiQAoNQ2hhaW5TdGVwSW5mbxIXCgVxdWV1ZRgBIAEoCUIIirUYBBgBQAISFgoGam9iX2lkGAIgASgJQgaKtRgCQAMinQIKEUxpc3RDaGFpbnNSZXF1ZXN0Eg0KBWxpbWl0GAEgASgFEpsBCgZjdXJzb3IYAiABKAlCigGKtRiFAZIBIVswLTldezEsMTV9KFsuXVswLTldezEsMTV9KXswLDE1faoBXkludmFsaWQgY3Vyc29yICU6IHBhc3MgdGhlIHZhbHVlIGZyb20gdGhlIHByZXZpb3VzIHJlc3BvbnNlLCBvciBvbWl0IGl0IHRvIGdldCB0aGUgZmlyc3QgcGFnZS4SRwoFc3RhdGUYAyABKAlCOIq1GDSKAQdydW5uaW5nigEJY29tcGxldGVkigEGZXhpdGVkigEGZmFpbGVkigEJY2FuY2VsbGVkEhIKCW1pbl9pbmRleBi/ASABKAQibQoSTGlzdENoYWluc1Jlc3BvbnNlEisKBmNoYWlucxgBIAMoCzITLmNvcnZvLnYxLkNoYWluSW5mb0IGirUYAhgBEg4KBmN1cnNvchgCIAEoCRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiRwoWR2V0RGVwZW5kZW5jaWVzUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVAA/ACARISCgltaW5faW5kZXgYvwEgASgEIqEBChdHZXREZXBlbmRlbmNpZXNSZXNwb25zZRIzCgpkZXBlbmRzX29uGAEgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeUIGirUYAhgBEhcKB3dhaXRpbmcYAiABKAVCBoq1GAIYARIcCgpkZXBlbmRlbnRzGAMgAygJQgiKtRgEGAFAAxIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiYgoSR2V0Q2hpbGRyZW5SZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBUAI8AIBEg0KBWxpbWl0GAIgASgFEg4KBmN1cnNvchgDIAEoCRISCgltaW5faW5kZXgYvwEgASgEIooCChNHZXRDaGlsZHJlblJlc3BvbnNlEhUKBXRvdGFsGAEgASgDQgaKtRgCGAESFwoHcGVuZGluZxgCIAEoA0IGirUYAhgBEhkKCXN1Y2NlZWRlZBgDIAEoA0IGirUYAhgBEhYKBmZhaWxlZBgEIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgFIAEoA0IGirUYAhgBEhcKB2RlbGV0ZWQYBiABKANCBoq1GAIYARIqCgRqb2JzGAggAygLMhQuY29ydm8udjEuSm9iU3VtbWFyeUIGirUYAhgBEg4KBmN1cnNvchgJIAEoCRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAFKBAgHEAgyngkKDEJhdGNoU2VydmljZRKdAQoLQ3JlYXRlQmF0Y2gSHC5jb3J2by52MS5DcmVhdGVCYXRjaFJlcXVlc3QaHS5jb3J2by52MS5DcmVhdGVCYXRjaFJlc3BvbnNlIlGStRgXCMkBMhBWQUxJREFUSU9OX0VSUk9SQAGitRgSCgViYXRjaBIFd3JpdGUYBSACqrUYBAgZGAGC0+STAhI6ASoiDS9hcGkvdjEvYmF0Y2gSigEKCVNlYWxCYXRjaBIaLmNvcnZvLnYxLlNlYWxCYXRjaFJlcXVlc3QaGy5jb3J2by52MS5TZWFsQmF0Y2hSZXNwb25zZSJEorUYEgoFYmF0Y2gSBXdyaXRlGAUgBKq1GAIIGoLT5JMCIjoBKiIdL2FwaS92MS9iYXRjaC97YmF0Y2hfaWR9L3NlYWwShgEKCEdldEJhdGNoEhkuY29ydm8udjEuR2V0QmF0Y2hSZXF1ZXN0GhouY29ydm8udjEuR2V0QmF0Y2hSZXNwb25zZSJDkAIBorUYEwoHYmF0Y2hlcxIEcmVhZBgEIASC0+STAiNiBWJhdGNoEhovYXBpL3YxL2JhdGNoZXMve2JhdGNoX2lkfRKVAQoLTGlzdEJhdGNoZXMSHC5jb3J2by52MS5MaXN0QmF0Y2hlc1JlcXVlc3QaHS5jb3J2by52MS5MaXN0QmF0Y2hlc1Jlc3BvbnNlIkmQAgGStRgSMhBWQUxJREFUSU9OX0VSUk9SorUYFQoHYmF0Y2hlcxIEcmVhZBgDIARAAYLT5JMCERIPL2FwaS92MS9iYXRjaGVzEoQBCghHZXRDaGFpbhIZLmNvcnZvLnYxLkdldENoYWluUmVxdWVzdBoaLmNvcnZvLnYxLkdldENoYWluUmVzcG9uc2UiQZACAaK1GBIKBmNoYWlucxIEcmVhZBgEIASC0+STAiJiBWNoYWluEhkvYXBpL3YxL2NoYWlucy97Y2hhaW5faWR9EpABCgpMaXN0Q2hhaW5zEhsuY29ydm8udjEuTGlzdENoYWluc1JlcXVlc3QaHC5jb3J2by52MS5MaXN0Q2hhaW5zUmVzcG9uc2UiR5ACAZK1GBIyEFZBTElEQVRJT05fRVJST1KitRgUCgZjaGFpbnMSBHJlYWQYAyAEQAGC0+STAhASDi9hcGkvdjEvY2hhaW5zEpkBCg9HZXREZXBlbmRlbmNpZXMSIC5jb3J2by52MS5HZXREZXBlbmRlbmNpZXNSZXF1ZXN0GiEuY29ydm8udjEuR2V0RGVwZW5kZW5jaWVzUmVzcG9uc2UiQZACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIkEiIvYXBpL3YxL2pvYnMve2pvYl9pZH0vZGVwZW5kZW5jaWVzEokBCgtHZXRDaGlsZHJlbhIcLmNvcnZvLnYxLkdldENoaWxkcmVuUmVxdWVzdBodLmNvcnZvLnYxLkdldENoaWxkcmVuUmVzcG9uc2UiPZACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIgEh4vYXBpL3YxL2pvYnMve2pvYl9pZH0vY2hpbGRyZW5CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_job, file_corvo_v1_search, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9iYXRjaC5wcm90bxIIY29ydm8udjEi6gEKEkNyZWF0ZUJhdGNoUmVxdWVzdBIhCg5jYWxsYmFja19xdWV1ZRgBIAEoCUIJirUYBUACYP8BEioKFWNhbGxiYWNrX3BheWxvYWRfanNvbhgCIAEoCUILirUYBwgBOAHIAQESLgoQY2FsbGJhY2tfb3B0aW9ucxhkIAEoCzIULmNvcnZvLnYxLkpvYk9wdGlvbnMSGAoIb3Blbl9tYXgYbSABKA1CBoq1GAIgARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiSwoTQ3JlYXRlQmF0Y2hSZXNwb25zZRIYCghiYXRjaF9pZBgBIAEoCUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJtChBTZWFsQmF0Y2hSZXF1ZXN0EhwKCGJhdGNoX2lkGAEgASgJQgqKtRgGQARYAWBAEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJ0ChFTZWFsQmF0Y2hSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIrCgxjYWxsYmFja19qb2IYAiABKAsyFS5jb3J2by52MS5DYWxsYmFja0pvYhIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiIQoLQ2FsbGJhY2tKb2ISEgoCaWQYASABKAlCBoq1GAIYASI/Cg9HZXRCYXRjaFJlcXVlc3QSGAoIYmF0Y2hfaWQYASABKAlCBoq1GAJABBISCgltaW5faW5kZXgYvwEgASgEIk4KEEdldEJhdGNoUmVzcG9uc2USHgoFYmF0Y2gYASABKAsyDy5jb3J2by52MS5CYXRjaBIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEilQMKBUJhdGNoEhQKAmlkGAEgASgJQgiKtRgEGAFABBIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhUKBXRvdGFsGAMgASgDQgaKtRgCGAESFwoHcGVuZGluZxgEIAEoA0IGirUYAhgBEhkKCXN1Y2NlZWRlZBgFIAEoA0IGirUYAhgBEhYKBmZhaWxlZBgGIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgHIAEoA0IGirUYAhgBEhcKB2RlbGV0ZWQYCCABKANCBoq1GAIYARIeCg5jYWxsYmFja19xdWV1ZRgJIAEoCUIGirUYAkACEiUKFWNhbGxiYWNrX3BheWxvYWRfanNvbhgKIAEoCUIGirUYAggBEh8KD2NhbGxiYWNrX2pvYl9pZBgLIAEoCUIGirUYAkADEi4KCmNyZWF0ZWRfYXQYDCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDGNvbXBsZXRlZF9hdBgNIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAihwIKEkxpc3RCYXRjaGVzUmVxdWVzdBINCgVsaW1pdBgBIAEoBRKbAQoGY3Vyc29yGAIgASgJQooBirUYhQGSASFbMC05XXsxLDE1fShbLl1bMC05XXsxLDE1fSl7MCwxNX2qAV5JbnZhbGlkIGN1cnNvciAlOiBwYXNzIHRoZSB2YWx1ZSBmcm9tIHRoZSBwcmV2aW91cyByZXNwb25zZSwgb3Igb21pdCBpdCB0byBnZXQgdGhlIGZpcnN0IHBhZ2UuEjAKBXN0YXRlGAMgASgJQiGKtRgdigEEb3BlbooBB3J1bm5pbmeKAQljb21wbGV0ZWQSEgoJbWluX2luZGV4GL8BIAEoBCJrChNMaXN0QmF0Y2hlc1Jlc3BvbnNlEigKB2JhdGNoZXMYASADKAsyDy5jb3J2by52MS5CYXRjaEIGirUYAhgBEg4KBmN1cnNvchgCIAEoCRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiPwoPR2V0Q2hhaW5SZXF1ZXN0EhgKCGNoYWluX2lkGAEgASgJQgaKtRgCQAcSEgoJbWluX2luZGV4GL8BIAEoBCJSChBHZXRDaGFpblJlc3BvbnNlEiIKBWNoYWluGAEgASgLMhMuY29ydm8udjEuQ2hhaW5JbmZvEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASKzAgoJQ2hhaW5JbmZvEhQKAmlkGAEgASgJQgiKtRgEGAFABBIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhQKBHN0ZXAYAyABKAVCBoq1GAIYARIuCgVzdGVwcxgEIAMoCzIXLmNvcnZvLnYxLkNoYWluU3RlcEluZm9CBoq1GAIYARIrCgpvbl9mYWlsdXJlGAUgASgLMhcuY29ydm8udjEuQ2hhaW5TdGVwSW5mbxIoCgdvbl9leGl0GAYgASgLMhcuY29ydm8udjEuQ2hhaW5TdGVwSW5mbxIuCgpjcmVhdGVkX2F0GAcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIsCghlbmRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXAiQAoNQ2hhaW5TdGVwSW5mbxIXCgVxdWV1ZRgBIAEoCUIIirUYBBgBQAISFgoGam9iX2lkGAIgASgJQgaKtRgCQAMiRwoWR2V0RGVwZW5kZW5jaWVzUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVAA/ACARISCgltaW5faW5kZXgYvwEgASgEIqEBChdHZXREZXBlbmRlbmNpZXNSZXNwb25zZRIzCgpkZXBlbmRzX29uGAEgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeUIGirUYAhgBEhcKB3dhaXRpbmcYAiABKAVCBoq1GAIYARIcCgpkZXBlbmRlbnRzGAMgAygJQgiKtRgEGAFAAxIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiYgoSR2V0Q2hpbGRyZW5SZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBUAI8AIBEg0KBWxpbWl0GAIgASgFEg4KBmN1cnNvchgDIAEoCRISCgltaW5faW5kZXgYvwEgASgEIooCChNHZXRDaGlsZHJlblJlc3BvbnNlEhUKBXRvdGFsGAEgASgDQgaKtRgCGAESFwoHcGVuZGluZxgCIAEoA0IGirUYAhgBEhkKCXN1Y2NlZWRlZBgDIAEoA0IGirUYAhgBEhYKBmZhaWxlZBgEIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgFIAEoA0IGirUYAhgBEhcKB2RlbGV0ZWQYBiABKANCBoq1GAIYARIqCgRqb2JzGAggAygLMhQuY29ydm8udjEuSm9iU3VtbWFyeUIGirUYAhgBEg4KBmN1cnNvchgJIAEoCRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAFKBAgHEAgyiwgKDEJhdGNoU2VydmljZRKdAQoLQ3JlYXRlQmF0Y2gSHC5jb3J2by52MS5DcmVhdGVCYXRjaFJlcXVlc3QaHS5jb3J2by52MS5DcmVhdGVCYXRjaFJlc3BvbnNlIlGStRgXCMkBMhBWQUxJREFUSU9OX0VSUk9SQAGitRgSCgViYXRjaBIFd3JpdGUYBSACqrUYBAgZGAGC0+STAhI6ASoiDS9hcGkvdjEvYmF0Y2gSigEKCVNlYWxCYXRjaBIaLmNvcnZvLnYxLlNlYWxCYXRjaFJlcXVlc3QaGy5jb3J2by52MS5TZWFsQmF0Y2hSZXNwb25zZSJEorUYEgoFYmF0Y2gSBXdyaXRlGAUgBKq1GAIIGoLT5JMCIjoBKiIdL2FwaS92MS9iYXRjaC97YmF0Y2hfaWR9L3NlYWwShgEKCEdldEJhdGNoEhkuY29ydm8udjEuR2V0QmF0Y2hSZXF1ZXN0GhouY29ydm8udjEuR2V0QmF0Y2hSZXNwb25zZSJDkAIBorUYEwoHYmF0Y2hlcxIEcmVhZBgEIASC0+STAiNiBWJhdGNoEhovYXBpL3YxL2JhdGNoZXMve2JhdGNoX2lkfRKVAQoLTGlzdEJhdGNoZXMSHC5jb3J2by52MS5MaXN0QmF0Y2hlc1JlcXVlc3QaHS5jb3J2by52MS5MaXN0QmF0Y2hlc1Jlc3BvbnNlIkmQAgGStRgSMhBWQUxJREFUSU9OX0VSUk9SorUYFQoHYmF0Y2hlcxIEcmVhZBgDIARAAYLT5JMCERIPL2FwaS92MS9iYXRjaGVzEoQBCghHZXRDaGFpbhIZLmNvcnZvLnYxLkdldENoYWluUmVxdWVzdBoaLmNvcnZvLnYxLkdldENoYWluUmVzcG9uc2UiQZACAaK1GBIKBmNoYWlucxIEcmVhZBgEIASC0+STAiJiBWNoYWluEhkvYXBpL3YxL2NoYWlucy97Y2hhaW5faWR9EpkBCg9HZXREZXBlbmRlbmNpZXMSIC5jb3J2by52MS5HZXREZXBlbmRlbmNpZXNSZXF1ZXN0GiEuY29ydm8udjEuR2V0RGVwZW5kZW5jaWVzUmVzcG9uc2UiQZACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIkEiIvYXBpL3YxL2pvYnMve2pvYl9pZH0vZGVwZW5kZW5jaWVzEokBCgtHZXRDaGlsZHJlbhIcLmNvcnZvLnYxLkdldENoaWxkcmVuUmVxdWVzdBodLmNvcnZvLnYxLkdldENoaWxkcmVuUmVzcG9uc2UiPZACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIgEh4vYXBpL3YxL2pvYnMve2pvYl9pZH0vY2hpbGRyZW5CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_job, file_corvo_v1_search, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The parameters of `CreateBatch`.
@@ -611,85 +611,6 @@ export const ChainStepInfoSchema: GenMessage<ChainStepInfo> = /*@__PURE__*/
   messageDesc(file_corvo_v1_batch, 13);
 
 /**
- * The parameters of `ListChains`.
- *
- * @generated from message corvo.v1.ListChainsRequest
- */
-export type ListChainsRequest = Message<"corvo.v1.ListChainsRequest"> & {
-  /**
-   * The maximum number of results per page, from 1 to 1,000. The default is 50.
-   *
-   * @generated from field: int32 limit = 1;
-   */
-  limit: number;
-
-  /**
-   * The `cursor` from the previous response, to get the next page. Omit it to get the first page.
-   *
-   * @generated from field: string cursor = 2;
-   */
-  cursor: string;
-
-  /**
-   * Returns only chains in this state. By default you get all chains.
-   *
-   * @generated from field: string state = 3;
-   */
-  state: string;
-
-  /**
-   * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
-   * `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
-   * with `BEHIND`.
-   *
-   * @generated from field: uint64 min_index = 191;
-   */
-  minIndex: bigint;
-};
-
-/**
- * Describes the message corvo.v1.ListChainsRequest.
- * Use `create(ListChainsRequestSchema)` to create a new message.
- */
-export const ListChainsRequestSchema: GenMessage<ListChainsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_batch, 14);
-
-/**
- * The result of `ListChains`.
- *
- * @generated from message corvo.v1.ListChainsResponse
- */
-export type ListChainsResponse = Message<"corvo.v1.ListChainsResponse"> & {
-  /**
-   * The chains, newest first. A page can be short or even empty, so keep requesting pages until `cursor` is empty.
-   *
-   * @generated from field: repeated corvo.v1.ChainInfo chains = 1;
-   */
-  chains: ChainInfo[];
-
-  /**
-   * Pass this value as `cursor` to get the next page. It is empty on the last page.
-   *
-   * @generated from field: string cursor = 2;
-   */
-  cursor: string;
-
-  /**
-   * The position in the replicated log that this response reflects.
-   *
-   * @generated from field: uint64 log_index = 192;
-   */
-  logIndex: bigint;
-};
-
-/**
- * Describes the message corvo.v1.ListChainsResponse.
- * Use `create(ListChainsResponseSchema)` to create a new message.
- */
-export const ListChainsResponseSchema: GenMessage<ListChainsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_batch, 15);
-
-/**
  * The parameters of `GetDependencies`.
  *
  * @generated from message corvo.v1.GetDependenciesRequest
@@ -718,7 +639,7 @@ export type GetDependenciesRequest = Message<"corvo.v1.GetDependenciesRequest"> 
  * Use `create(GetDependenciesRequestSchema)` to create a new message.
  */
 export const GetDependenciesRequestSchema: GenMessage<GetDependenciesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_batch, 16);
+  messageDesc(file_corvo_v1_batch, 14);
 
 /**
  * A job's dependencies, and the jobs that depend on it.
@@ -760,7 +681,7 @@ export type GetDependenciesResponse = Message<"corvo.v1.GetDependenciesResponse"
  * Use `create(GetDependenciesResponseSchema)` to create a new message.
  */
 export const GetDependenciesResponseSchema: GenMessage<GetDependenciesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_batch, 17);
+  messageDesc(file_corvo_v1_batch, 15);
 
 /**
  * The parameters of `GetChildren`.
@@ -805,7 +726,7 @@ export type GetChildrenRequest = Message<"corvo.v1.GetChildrenRequest"> & {
  * Use `create(GetChildrenRequestSchema)` to create a new message.
  */
 export const GetChildrenRequestSchema: GenMessage<GetChildrenRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_batch, 18);
+  messageDesc(file_corvo_v1_batch, 16);
 
 /**
  * A job's children and their outcomes. `total` is always the sum of `pending`, `succeeded`, `failed`, `cancelled` and
@@ -884,7 +805,7 @@ export type GetChildrenResponse = Message<"corvo.v1.GetChildrenResponse"> & {
  * Use `create(GetChildrenResponseSchema)` to create a new message.
  */
 export const GetChildrenResponseSchema: GenMessage<GetChildrenResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_batch, 19);
+  messageDesc(file_corvo_v1_batch, 17);
 
 /**
  * Manages groups of related jobs. A batch tracks a set of jobs and can enqueue a callback job when all of them have
@@ -945,16 +866,6 @@ export const BatchService: GenService<{
     methodKind: "unary";
     input: typeof GetChainRequestSchema;
     output: typeof GetChainResponseSchema;
-  },
-  /**
-   * Returns a page of chains, newest first.
-   *
-   * @generated from rpc corvo.v1.BatchService.ListChains
-   */
-  listChains: {
-    methodKind: "unary";
-    input: typeof ListChainsRequestSchema;
-    output: typeof ListChainsResponseSchema;
   },
   /**
    * Returns the jobs that a job depends on, and the jobs that depend on it. The request fails with `NOT_FOUND` if the

@@ -81,7 +81,6 @@ export class StepRecordReader extends Reader {
   blocksRollback = false;
   childCheckedVersion = -0;
   childHasUndos = false;
-  childNotImported = false;
   childUndone = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
@@ -150,7 +149,6 @@ export class StepRecordReader extends Reader {
     this.blocksRollback = false;
     this.childCheckedVersion = 0;
     this.childHasUndos = false;
-    this.childNotImported = false;
     this.childUndone = false;
     let seen = 0;
     let pos = start;
@@ -857,26 +855,10 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
-        case 44: {
+        case 45: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8388608) !== 0) this.hasUnknown = true;
           seen |= 8388608;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.childNotImported = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.childNotImported = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 45: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16777216) !== 0) this.hasUnknown = true;
-          seen |= 16777216;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -941,7 +923,6 @@ export const StepRecordTag = {
   blocksRollback: 328,
   childCheckedVersion: 336,
   childHasUndos: 344,
-  childNotImported: 352,
   childUndone: 360,
 } as const;
 
@@ -988,7 +969,6 @@ export interface StepRecordInit {
   blocksRollback?: boolean;
   childCheckedVersion?: number;
   childHasUndos?: boolean;
-  childNotImported?: boolean;
   childUndone?: boolean;
 }
 
@@ -1055,7 +1035,6 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.blocksRollback !== undefined && init.blocksRollback) putBool(w, 328, init.blocksRollback);
   if (init.childCheckedVersion !== undefined && init.childCheckedVersion !== 0) putUint32(w, 336, init.childCheckedVersion);
   if (init.childHasUndos !== undefined && init.childHasUndos) putBool(w, 344, init.childHasUndos);
-  if (init.childNotImported !== undefined && init.childNotImported) putBool(w, 352, init.childNotImported);
   if (init.childUndone !== undefined && init.childUndone) putBool(w, 360, init.childUndone);
 }
 

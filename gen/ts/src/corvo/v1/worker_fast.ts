@@ -1025,10 +1025,6 @@ export class EnqueueRequestReader extends Reader {
   scheduleSlotMsHi = -0;
   importedHoldStart = 0;
   importedHoldEnd = 0;
-  importedLineageStart = 0;
-  importedLineageEnd = 0;
-  importedWorkflowStart = 0;
-  importedWorkflowEnd = 0;
   callbackOfStart = 0;
   callbackOfEnd = 0;
   hasCallbackOf = false;
@@ -1070,9 +1066,6 @@ export class EnqueueRequestReader extends Reader {
   callbackUrlEnd = 0;
   creatorStart = 0;
   creatorEnd = 0;
-  endingStart = 0;
-  endingEnd = 0;
-  hasEnding = false;
   ignoreMissingDependencies = false;
   flowStart = 0;
   flowEnd = 0;
@@ -1126,10 +1119,6 @@ export class EnqueueRequestReader extends Reader {
     this.scheduleSlotMsHi = 0;
     this.importedHoldStart = 0;
     this.importedHoldEnd = 0;
-    this.importedLineageStart = 0;
-    this.importedLineageEnd = 0;
-    this.importedWorkflowStart = 0;
-    this.importedWorkflowEnd = 0;
     this.callbackOfStart = 0;
     this.callbackOfEnd = 0;
     this.hasCallbackOf = false;
@@ -1169,9 +1158,6 @@ export class EnqueueRequestReader extends Reader {
     this.callbackUrlEnd = 0;
     this.creatorStart = 0;
     this.creatorEnd = 0;
-    this.endingStart = 0;
-    this.endingEnd = 0;
-    this.hasEnding = false;
     this.ignoreMissingDependencies = false;
     this.flowStart = 0;
     this.flowEnd = 0;
@@ -1768,25 +1754,6 @@ export class EnqueueRequestReader extends Reader {
           this.callbackUrlEnd = pos += n;
           break;
         }
-        case 133: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.endingEnd !== 0) this.hasUnknown = true;
-          this.endingStart = pos;
-          this.endingEnd = pos += n;
-          this.hasEnding = true;
-          break;
-        }
         case 134: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -1859,24 +1826,6 @@ export class EnqueueRequestReader extends Reader {
           this.importedHoldEnd = pos += n;
           break;
         }
-        case 139: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.importedLineageEnd !== 0) this.hasUnknown = true;
-          this.importedLineageStart = pos;
-          this.importedLineageEnd = pos += n;
-          break;
-        }
         case 145: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -1893,24 +1842,6 @@ export class EnqueueRequestReader extends Reader {
           if (this.creatorEnd !== 0) this.hasUnknown = true;
           this.creatorStart = pos;
           this.creatorEnd = pos += n;
-          break;
-        }
-        case 175: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.importedWorkflowEnd !== 0) this.hasUnknown = true;
-          this.importedWorkflowStart = pos;
-          this.importedWorkflowEnd = pos += n;
           break;
         }
         case 176: {
@@ -1993,8 +1924,6 @@ export const EnqueueRequestTag = {
   scheduleId: 1034,
   scheduleSlotMs: 1040,
   importedHold: 1106,
-  importedLineage: 1114,
-  importedWorkflow: 1402,
   callbackOf: 1410,
   idempotencyFixed: 1416,
   validateOnly: 1520,
@@ -2013,7 +1942,6 @@ export const EnqueueRequestTag = {
   idempotencyKey: 1050,
   callbackUrl: 1058,
   creator: 1162,
-  ending: 1066,
   ignoreMissingDependencies: 1096,
   flow: 1074,
   timeLimitMs: 1080,
@@ -2039,8 +1967,6 @@ export interface EnqueueRequestInit {
   scheduleId?: string | Uint8Array;
   scheduleSlotMs?: number | bigint;
   importedHold?: string | Uint8Array;
-  importedLineage?: string | Uint8Array;
-  importedWorkflow?: string | Uint8Array;
   callbackOf?: JobBatchInit;
   idempotencyFixed?: boolean;
   validateOnly?: boolean;
@@ -2059,7 +1985,6 @@ export interface EnqueueRequestInit {
   idempotencyKey?: string | Uint8Array;
   callbackUrl?: string | Uint8Array;
   creator?: string | Uint8Array;
-  ending?: JobEndingInit;
   ignoreMissingDependencies?: boolean;
   flow?: FlowInit;
   timeLimitMs?: number | bigint;
@@ -2069,7 +1994,6 @@ let agentOfEnqueueRequest = 0;
 let scheduledAtOfEnqueueRequest = 0;
 let callbackOfOfEnqueueRequest = 0;
 let chainOfEnqueueRequest = 0;
-let endingOfEnqueueRequest = 0;
 let flowOfEnqueueRequest = 0;
 /** Writes the fields of corvo.v1.EnqueueRequest, without a length before them. */
 export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void {
@@ -2116,11 +2040,6 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   if (init.scheduleSlotMs !== undefined && init.scheduleSlotMs != 0) putInt64OrBigInt(w, 1040, init.scheduleSlotMs);
   if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1050, init.idempotencyKey);
   if (init.callbackUrl !== undefined && init.callbackUrl.length > 0) putStringOrBytes(w, 1058, init.callbackUrl);
-  if (init.ending !== undefined) {
-    const at = beginMessage(w, 1066, endingOfEnqueueRequest);
-    encodeJobEnding(w, init.ending);
-    endingOfEnqueueRequest = endMessage(w, at);
-  }
   if (init.flow !== undefined) {
     const at = beginMessage(w, 1074, flowOfEnqueueRequest);
     encodeFlow(w, init.flow);
@@ -2129,9 +2048,7 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
   if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
-  if (init.importedLineage !== undefined && init.importedLineage.length > 0) putStringOrBytes(w, 1114, init.importedLineage);
   if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
-  if (init.importedWorkflow !== undefined && init.importedWorkflow.length > 0) putStringOrBytes(w, 1402, init.importedWorkflow);
   if (init.callbackOf !== undefined) {
     const at = beginMessage(w, 1410, callbackOfOfEnqueueRequest);
     encodeJobBatch(w, init.callbackOf);
@@ -2139,145 +2056,6 @@ export function encodeEnqueueRequest(w: Writer, init: EnqueueRequestInit): void 
   }
   if (init.idempotencyFixed !== undefined && init.idempotencyFixed) putBool(w, 1416, init.idempotencyFixed);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
-}
-
-/** Reads corvo.v1.JobEnding. */
-export class JobEndingReader extends Reader {
-  stateStart = 0;
-  stateEnd = 0;
-  resultJsonStart = 0;
-  resultJsonEnd = 0;
-  errorStart = 0;
-  errorEnd = 0;
-  attempts = -0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.stateStart = 0;
-    this.stateEnd = 0;
-    this.resultJsonStart = 0;
-    this.resultJsonEnd = 0;
-    this.errorStart = 0;
-    this.errorEnd = 0;
-    this.attempts = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.stateEnd !== 0) this.hasUnknown = true;
-          this.stateStart = pos;
-          this.stateEnd = pos += n;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.resultJsonEnd !== 0) this.hasUnknown = true;
-          this.resultJsonStart = pos;
-          this.resultJsonEnd = pos += n;
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.errorEnd !== 0) this.hasUnknown = true;
-          this.errorStart = pos;
-          this.errorEnd = pos += n;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.attempts = b;
-          } else {
-            this.pos = pos;
-            this.attempts = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
-/** Tags of corvo.v1.JobEnding for the put functions. */
-export const JobEndingTag = {
-  state: 10,
-  resultJson: 18,
-  error: 26,
-  attempts: 32,
-} as const;
-
-/** What `encodeJobEnding` writes. What is absent or zero is not written. */
-export interface JobEndingInit {
-  state?: string | Uint8Array;
-  resultJson?: string | Uint8Array;
-  error?: string | Uint8Array;
-  attempts?: number;
-}
-
-/** Writes the fields of corvo.v1.JobEnding, without a length before them. */
-export function encodeJobEnding(w: Writer, init: JobEndingInit): void {
-  if (init.state !== undefined && init.state.length > 0) putStringOrBytes(w, 10, init.state);
-  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 18, init.resultJson);
-  if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 26, init.error);
-  if (init.attempts !== undefined && init.attempts !== 0) putUint32(w, 32, init.attempts);
 }
 
 /** Reads corvo.v1.EnqueueResponse. */
@@ -7276,10 +7054,6 @@ export class LifecycleEnqueueItemReader extends Reader {
   scheduleSlotMsHi = -0;
   importedHoldStart = 0;
   importedHoldEnd = 0;
-  importedLineageStart = 0;
-  importedLineageEnd = 0;
-  importedWorkflowStart = 0;
-  importedWorkflowEnd = 0;
   callbackOfStart = 0;
   callbackOfEnd = 0;
   hasCallbackOf = false;
@@ -7308,9 +7082,6 @@ export class LifecycleEnqueueItemReader extends Reader {
   callbackUrlEnd = 0;
   creatorStart = 0;
   creatorEnd = 0;
-  endingStart = 0;
-  endingEnd = 0;
-  hasEnding = false;
   ignoreMissingDependencies = false;
   flowStart = 0;
   flowEnd = 0;
@@ -7377,10 +7148,6 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.scheduleSlotMsHi = 0;
     this.importedHoldStart = 0;
     this.importedHoldEnd = 0;
-    this.importedLineageStart = 0;
-    this.importedLineageEnd = 0;
-    this.importedWorkflowStart = 0;
-    this.importedWorkflowEnd = 0;
     this.callbackOfStart = 0;
     this.callbackOfEnd = 0;
     this.hasCallbackOf = false;
@@ -7407,9 +7174,6 @@ export class LifecycleEnqueueItemReader extends Reader {
     this.callbackUrlEnd = 0;
     this.creatorStart = 0;
     this.creatorEnd = 0;
-    this.endingStart = 0;
-    this.endingEnd = 0;
-    this.hasEnding = false;
     this.ignoreMissingDependencies = false;
     this.flowStart = 0;
     this.flowEnd = 0;
@@ -8006,25 +7770,6 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.callbackUrlEnd = pos += n;
           break;
         }
-        case 133: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.endingEnd !== 0) this.hasUnknown = true;
-          this.endingStart = pos;
-          this.endingEnd = pos += n;
-          this.hasEnding = true;
-          break;
-        }
         case 134: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -8097,24 +7842,6 @@ export class LifecycleEnqueueItemReader extends Reader {
           this.importedHoldEnd = pos += n;
           break;
         }
-        case 139: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.importedLineageEnd !== 0) this.hasUnknown = true;
-          this.importedLineageStart = pos;
-          this.importedLineageEnd = pos += n;
-          break;
-        }
         case 145: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -8131,24 +7858,6 @@ export class LifecycleEnqueueItemReader extends Reader {
           if (this.creatorEnd !== 0) this.hasUnknown = true;
           this.creatorStart = pos;
           this.creatorEnd = pos += n;
-          break;
-        }
-        case 175: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.importedWorkflowEnd !== 0) this.hasUnknown = true;
-          this.importedWorkflowStart = pos;
-          this.importedWorkflowEnd = pos += n;
           break;
         }
         case 176: {
@@ -8236,8 +7945,6 @@ export const LifecycleEnqueueItemTag = {
   scheduleId: 1034,
   scheduleSlotMs: 1040,
   importedHold: 1106,
-  importedLineage: 1114,
-  importedWorkflow: 1402,
   callbackOf: 1410,
   idempotencyFixed: 1416,
   validateOnly: 1520,
@@ -8251,7 +7958,6 @@ export const LifecycleEnqueueItemTag = {
   idempotencyKey: 1050,
   callbackUrl: 1058,
   creator: 1162,
-  ending: 1066,
   ignoreMissingDependencies: 1096,
   flow: 1074,
   timeLimitMs: 1080,
@@ -8282,8 +7988,6 @@ export interface LifecycleEnqueueItemInit {
   scheduleId?: string | Uint8Array;
   scheduleSlotMs?: number | bigint;
   importedHold?: string | Uint8Array;
-  importedLineage?: string | Uint8Array;
-  importedWorkflow?: string | Uint8Array;
   callbackOf?: JobBatchInit;
   idempotencyFixed?: boolean;
   validateOnly?: boolean;
@@ -8297,7 +8001,6 @@ export interface LifecycleEnqueueItemInit {
   idempotencyKey?: string | Uint8Array;
   callbackUrl?: string | Uint8Array;
   creator?: string | Uint8Array;
-  ending?: JobEndingInit;
   ignoreMissingDependencies?: boolean;
   flow?: FlowInit;
   timeLimitMs?: number | bigint;
@@ -8307,7 +8010,6 @@ let agentOfLifecycleEnqueueItem = 0;
 let scheduledAtOfLifecycleEnqueueItem = 0;
 let callbackOfOfLifecycleEnqueueItem = 0;
 let chainOfLifecycleEnqueueItem = 0;
-let endingOfLifecycleEnqueueItem = 0;
 let flowOfLifecycleEnqueueItem = 0;
 /** Writes the fields of corvo.v1.LifecycleEnqueueItem, without a length before them. */
 export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItemInit): void {
@@ -8354,11 +8056,6 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   if (init.scheduleSlotMs !== undefined && init.scheduleSlotMs != 0) putInt64OrBigInt(w, 1040, init.scheduleSlotMs);
   if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1050, init.idempotencyKey);
   if (init.callbackUrl !== undefined && init.callbackUrl.length > 0) putStringOrBytes(w, 1058, init.callbackUrl);
-  if (init.ending !== undefined) {
-    const at = beginMessage(w, 1066, endingOfLifecycleEnqueueItem);
-    encodeJobEnding(w, init.ending);
-    endingOfLifecycleEnqueueItem = endMessage(w, at);
-  }
   if (init.flow !== undefined) {
     const at = beginMessage(w, 1074, flowOfLifecycleEnqueueItem);
     encodeFlow(w, init.flow);
@@ -8367,9 +8064,7 @@ export function encodeLifecycleEnqueueItem(w: Writer, init: LifecycleEnqueueItem
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.ignoreMissingDependencies !== undefined && init.ignoreMissingDependencies) putBool(w, 1096, init.ignoreMissingDependencies);
   if (init.importedHold !== undefined && init.importedHold.length > 0) putStringOrBytes(w, 1106, init.importedHold);
-  if (init.importedLineage !== undefined && init.importedLineage.length > 0) putStringOrBytes(w, 1114, init.importedLineage);
   if (init.creator !== undefined && init.creator.length > 0) putStringOrBytes(w, 1162, init.creator);
-  if (init.importedWorkflow !== undefined && init.importedWorkflow.length > 0) putStringOrBytes(w, 1402, init.importedWorkflow);
   if (init.callbackOf !== undefined) {
     const at = beginMessage(w, 1410, callbackOfOfLifecycleEnqueueItem);
     encodeJobBatch(w, init.callbackOf);

@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIrkGCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhAKCGRldGFjaGVkGCcgASgNEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYQSABKA0SFAoMZmFpbGVkX2ZlbmNlGEIgASgEEg4KBnRvdGFscxhDIAEoDBIZChB1bmNlcnRhaW5fYmVmb3JlGKUBIAEoDRIRCglsaW5nZXJfbXMYSyABKA0SDwoHbGF0ZV9tcxhMIAEoDToGmrUYAggBIloKDVN0ZXBDYXJyeU92ZXISDAoEbmFtZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgNEhMKC2RlYWRsaW5lX21zGAMgASgBEhIKCmtleV9wcmVmaXgYBCABKAkimgEKDkFyY2hpdmVkVG90YWxzEhEKCW5hbWVzcGFjZRgBIAEoCRIYChBkZXNjZW5kYW50X25hbm9zGAIgASgBEhIKCmlzX3Vua25vd24YAyABKAgSFAoMaGFzX2FwcHJvdmFsGAQgASgIEhgKEGhhc19pbnRlcnZlbnRpb24YBSABKAgSFwoPaGFzX2luZGVwZW5kZW50GAYgASgIIh8KD0NvdmVyaW5nQnVkZ2V0cxIMCgRrZXlzGAEgAygJIikKCEhvbGRMaXN0Eh0KBWhvbGRzGAEgAygLMg4uY29ydm8udjEuSG9sZCJSCgdMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoARIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIWCg5tYXhfY29zdF9uYW5vcxgEIAEoASJYCg9FeHBvcnRlZExpbmVhZ2USEQoJYW5jZXN0b3JzGAEgAygJEg4KBnF1ZXVlcxgCIAMoCRIMCgR0YWdzGAMgAygJEhQKDG1heF9jb3N0X3VzZBgEIAEoASKzAQoPSXRlcmF0aW9uUmVjb3JkEgoKAmlkGAEgASgNEhEKCWl0ZXJhdGlvbhgCIAEoDRIOCgZzdGF0dXMYAyABKA0SFwoPY2hlY2twb2ludF9qc29uGAQgASgMEhMKC2hvbGRfcmVhc29uGAUgASgMEhMKC3Jlc3VsdF9qc29uGAYgASgMEg0KBXVzYWdlGAcgASgMEhcKBWF0X21zGAggASgEQgiKtRgEMgJtczoGmrUYAggBIqwBCgpKb2JGYWlsdXJlEg8KB2F0dGVtcHQYASABKA0SDQoFZXJyb3IYAiABKAwSEQoJYmFja3RyYWNlGAMgASgMEhcKBWF0X21zGAQgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYBSABKAwSHwoNc3RhcnRlZF9hdF9tcxgGIAEoBEIIirUYBDICbXMSFgoOd29ya2VyX3ZlcnNpb24YByABKAw6Bpq1GAIIASKmAwoLQXJjaGl2ZWRKb2ISCwoDc2VxGAEgASgEEhwKCmNyZWF0ZWRfbXMYAiABKARCCIq1GAQyAm1zEg0KBXN0YXRlGAMgASgNEg0KBXF1ZXVlGAQgASgMEg8KB3JlcXVlc3QYBSABKAwSEAoIZG9jdW1lbnQYBiABKAwSDwoHYXR0ZW1wdBgHIAEoDRIcCgpzdGFydGVkX21zGAggASgEQgiKtRgEMgJtcxIaCghlbmRlZF9tcxgJIAEoBEIIirUYBDICbXMSGwoJZmFpbGVkX21zGAogASgEQgiKtRgEMgJtcxIbCglleHBpcmVfbXMYCyABKARCCIq1GAQyAm1zEhEKCXdvcmtlcl9pZBgMIAEoDBIQCghob3N0bmFtZRgNIAEoDBINCgVmZW5jZRgOIAEoBBITCgtlbmRlZF9pbmRleBgPIAEoBBIRCgluYW1lc3BhY2UYECABKAwSEQoJam9iX2ZsYWdzGBEgASgNEi8KB3JlY29yZHMYFCADKAsyHi5jb3J2by5pbnRlcm5hbC52MS5Pd25lZFJlY29yZDoGmrUYAggBIiwKC093bmVkUmVjb3JkEgwKBGtpbmQYASABKA0SDwoHY29udGVudBgCIAEoDCIuCg1QYXVzZWRQYXR0ZXJuEg0KBWFjdG9yGAEgASgJEg4KBnJlYXNvbhgCIAEoCUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_hold]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIrkGCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhAKCGRldGFjaGVkGCcgASgNEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYQSABKA0SFAoMZmFpbGVkX2ZlbmNlGEIgASgEEg4KBnRvdGFscxhDIAEoDBIZChB1bmNlcnRhaW5fYmVmb3JlGKUBIAEoDRIRCglsaW5nZXJfbXMYSyABKA0SDwoHbGF0ZV9tcxhMIAEoDToGmrUYAggBIkYKDVN0ZXBDYXJyeU92ZXISDAoEbmFtZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgNEhMKC2RlYWRsaW5lX21zGAMgASgBIpoBCg5BcmNoaXZlZFRvdGFscxIRCgluYW1lc3BhY2UYASABKAkSGAoQZGVzY2VuZGFudF9uYW5vcxgCIAEoARISCgppc191bmtub3duGAMgASgIEhQKDGhhc19hcHByb3ZhbBgEIAEoCBIYChBoYXNfaW50ZXJ2ZW50aW9uGAUgASgIEhcKD2hhc19pbmRlcGVuZGVudBgGIAEoCCIfCg9Db3ZlcmluZ0J1ZGdldHMSDAoEa2V5cxgBIAMoCSIpCghIb2xkTGlzdBIdCgVob2xkcxgBIAMoCzIOLmNvcnZvLnYxLkhvbGQiUgoHTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAESDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFgoObWF4X2Nvc3RfbmFub3MYBCABKAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASKsAQoKSm9iRmFpbHVyZRIPCgdhdHRlbXB0GAEgASgNEg0KBWVycm9yGAIgASgMEhEKCWJhY2t0cmFjZRgDIAEoDBIXCgVhdF9tcxgEIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAUgASgMEh8KDXN0YXJ0ZWRfYXRfbXMYBiABKARCCIq1GAQyAm1zEhYKDndvcmtlcl92ZXJzaW9uGAcgASgMOgaatRgCCAEipgMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhEKCWpvYl9mbGFncxgRIAEoDRIvCgdyZWNvcmRzGBQgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuT3duZWRSZWNvcmQ6Bpq1GAIIASIsCgtPd25lZFJlY29yZBIMCgRraW5kGAEgASgNEg8KB2NvbnRlbnQYAiABKAwiLgoNUGF1c2VkUGF0dGVybhINCgVhY3RvchgBIAEoCRIOCgZyZWFzb24YAiABKAlCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -283,7 +283,7 @@ export const JobDocumentSchema: GenMessage<JobDocument> = /*@__PURE__*/
  */
 export type StepCarryOver = Message<"corvo.internal.v1.StepCarryOver"> & {
   /**
-   * The step's name. It is empty in the row that has `key_prefix`.
+   * The step's name.
    *
    * @generated from field: string name = 1;
    */
@@ -302,13 +302,6 @@ export type StepCarryOver = Message<"corvo.internal.v1.StepCarryOver"> & {
    * @generated from field: double deadline_ms = 3;
    */
   deadlineMs: number;
-
-  /**
-   * The same as `ExportedWorkflow.key_prefix`, for an imported job.
-   *
-   * @generated from field: string key_prefix = 4;
-   */
-  keyPrefix: string;
 };
 
 /**
@@ -459,48 +452,6 @@ export const LineageSchema: GenMessage<Lineage> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 5);
 
 /**
- * A `Lineage` as an export has it, which does not depend on the server or the namespace.
- *
- * @generated from message corvo.internal.v1.ExportedLineage
- */
-export type ExportedLineage = Message<"corvo.internal.v1.ExportedLineage"> & {
-  /**
-   * The IDs of the unfinished ancestors, outermost first.
-   *
-   * @generated from field: repeated string ancestors = 1;
-   */
-  ancestors: string[];
-
-  /**
-   * The names of the ancestors' queues, without their namespace.
-   *
-   * @generated from field: repeated string queues = 2;
-   */
-  queues: string[];
-
-  /**
-   * The same as `Lineage.tags`.
-   *
-   * @generated from field: repeated string tags = 3;
-   */
-  tags: string[];
-
-  /**
-   * The lowest `max_cost_usd` of the ancestors, or 0 if none of them has one.
-   *
-   * @generated from field: double max_cost_usd = 4;
-   */
-  maxCostUsd: number;
-};
-
-/**
- * Describes the message corvo.internal.v1.ExportedLineage.
- * Use `create(ExportedLineageSchema)` to create a new message.
- */
-export const ExportedLineageSchema: GenMessage<ExportedLineage> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 6);
-
-/**
  * One iteration of an agent job, from its ack.
  *
  * @generated from message corvo.internal.v1.IterationRecord
@@ -568,7 +519,7 @@ export type IterationRecord = Message<"corvo.internal.v1.IterationRecord"> & {
  * Use `create(IterationRecordSchema)` to create a new message.
  */
 export const IterationRecordSchema: GenMessage<IterationRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 7);
+  messageDesc(file_corvo_internal_v1_job, 6);
 
 /**
  * One failed attempt.
@@ -631,7 +582,7 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
  * Use `create(JobFailureSchema)` to create a new message.
  */
 export const JobFailureSchema: GenMessage<JobFailure> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 8);
+  messageDesc(file_corvo_internal_v1_job, 7);
 
 /**
  * A finished job: one record of an archive segment.
@@ -771,7 +722,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
  * Use `create(ArchivedJobSchema)` to create a new message.
  */
 export const ArchivedJobSchema: GenMessage<ArchivedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 9);
+  messageDesc(file_corvo_internal_v1_job, 8);
 
 /**
  * A row of a feature's table that belongs to one job.
@@ -799,7 +750,7 @@ export type OwnedRecord = Message<"corvo.internal.v1.OwnedRecord"> & {
  * Use `create(OwnedRecordSchema)` to create a new message.
  */
 export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 10);
+  messageDesc(file_corvo_internal_v1_job, 9);
 
 /**
  * The details of a paused pattern of queues.
@@ -827,5 +778,5 @@ export type PausedPattern = Message<"corvo.internal.v1.PausedPattern"> & {
  * Use `create(PausedPatternSchema)` to create a new message.
  */
 export const PausedPatternSchema: GenMessage<PausedPattern> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 11);
+  messageDesc(file_corvo_internal_v1_job, 10);
 
