@@ -208,13 +208,6 @@ const admin: readonly CliRow[] = [
 /** Features that Corvo v0.3 announces but does not have, and new ones. */
 const ours: readonly CliRow[] = [
   {
-    command: "top",
-    cases: [
-      { line: "top --once", given: aJob, out: /QUEUE +PEND/ },
-      { line: "top", given: aJob, out: /QUEUE +PEND/, ours: "in a pipe it prints one frame" },
-    ],
-  },
-  {
     command: "schedule …",
     cases: [
       { line: "schedule list", out: /./ },

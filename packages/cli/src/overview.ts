@@ -7,7 +7,7 @@ import { helpTopics } from "./help-topics.js";
 import { wrapParagraphs } from "./text/format.js";
 
 /** The commands that get a line of their own. The others are only named. */
-const everyday = "enqueue list inspect explain logs wait retry cancel bulk run status top doctor dev server".split(" ");
+const everyday = "enqueue list inspect explain logs wait retry cancel bulk run status doctor dev server".split(" ");
 
 const introduction = `Corvo is a durable job queue.
 

@@ -41,7 +41,7 @@ test("an admin of several shards is told that an overview covers only the namesp
     expect(code, err).toBe(0);
     return /only (the (queues of the )?)?namespace default/.test(out + err);
   };
-  const lines = ["status", "queues", "workers", "schedule list", "list", "top --once"];
+  const lines = ["status", "queues", "workers", "schedule list", "list"];
   for (const line of lines) expect(await showsNote(line), line).toBe(false);
   const groups = ["default", "acme"].map((name, shard) => ({ shard, leader_id: "a", namespaces: [name] }));
   server.on("GET /api/v1/cluster/status", 200, { state: "Leader", leader_id: "a", nodes: [], groups });

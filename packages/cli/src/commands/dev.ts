@@ -160,7 +160,7 @@ async function welcome(
   row("Server:", url);
   row("Dashboard:", `${url}/ui`);
   row("Data:", `${folder}${kept ? "" : " (deleted on exit; pass --data-dir to keep it)"}`);
-  if (seed) row("Samples:", `${samples} jobs. See them with corvo status or corvo top.`);
+  if (seed) row("Samples:", `${samples} jobs. See them with corvo status.`);
   there.line("\nTo run your first job, open another terminal:");
   if (url !== "http://127.0.0.1:8080") there.line(`  export CORVO_SERVER=${url}`);
   there.line("  corvo run -q hello -- cat &");

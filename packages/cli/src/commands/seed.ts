@@ -27,7 +27,7 @@ const demo: CommandSpec = {
         session.line(
           `${name.padEnd(12)}${some.length > 4 ? `${some.length} jobs` : some.join("  ") || (noJobs.has(name) ? "made" : "–")}`,
         );
-      if (session.io.stdoutIsTty) session.hint("next: corvo status   ·   corvo top   ·   corvo search --state dead");
+      if (session.io.stdoutIsTty) session.hint("next: corvo status   ·   corvo search --state dead");
     }
   },
 };

@@ -14,9 +14,8 @@ export interface Io {
   stdoutIsTty: boolean;
   stderrIsTty: boolean;
   stdinIsTty: boolean;
-  /** The terminal's current width. `rows` is its height. */
+  /** The terminal's current width. */
   columns: number;
-  rows: number;
   env: Readonly<Record<string, string | undefined>>;
   /** Returns the current time in Unix milliseconds. */
   nowMs(): number;
@@ -61,10 +60,6 @@ export interface Io {
    * still terminates it.
    */
   interruption(): AbortSignal;
-  /** Reports pressed keys without echo until the returned function is called. Only if standard input is a terminal. */
-  onKey(listener: (key: string) => void): () => void;
-  /** Reports changes of the terminal size until the returned function is called. */
-  onResize(listener: () => void): () => void;
   load: Loaders;
 }
 

@@ -56,14 +56,7 @@ export class Session {
   readonly colors: Colors;
   /** Colors for standard error. */
   readonly errorColors: Colors;
-  /**
-   * Warns that a response may be stale. It warns only once, and even with -q. Full-screen commands replace this
-   * function.
-   */
-  warnStale = (warning: string): void => {
-    this.io.stderr(`${this.errorColors.yellow("warning:")} ${warning}\n`);
-    this.warnStale = () => {};
-  };
+  private hasWarnedOfStale = false;
   private opened: Client | undefined;
 
   constructor(
@@ -107,14 +100,20 @@ export class Session {
       validateOnly: this.dryRun,
       timeoutMs,
       onWarning: (warning) => this.note(`warning: ${warning}`),
-      onStale: (server) =>
-        this.warnStale(`stale read: ${server} cannot reach a leader, so its response may be out of date`),
+      onStale: (server) => this.warnStale(server),
       log:
         this.flags.verbose || this.flags.logLevel === "debug"
           ? (line) => this.io.stderr(`${this.errorColors.dim(line)}\n`)
           : undefined,
     });
     return this.opened;
+  }
+
+  /** Warns that a response may be stale. It warns only once, and even with -q. */
+  private warnStale(server: string): void {
+    const warning = `stale read: ${server} cannot reach a leader, so its response may be out of date`;
+    if (!this.hasWarnedOfStale) this.io.stderr(`${this.errorColors.yellow("warning:")} ${warning}\n`);
+    this.hasWarnedOfStale = true;
   }
 
   close(): void {

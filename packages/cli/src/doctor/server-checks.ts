@@ -87,7 +87,7 @@ async function reach(session: Session, version: string, findings: Finding[]): Pr
     const latency = `${client.server} answers in ${shortDuration(tookMs)}`;
     findings.push(
       tookMs > slowMs
-        ? warn("server", latency, "check the network, and use corvo top to see whether the server is busy")
+        ? warn("server", latency, "check the network, and use the dashboard to see whether the server is busy")
         : ok("server", latency),
     );
     findings.push(versions(JSON.parse(body) as { server_version?: string }, version));

@@ -8,15 +8,10 @@ import type { Session } from "../core/session.js";
 /** The part of the cluster status that lists the shards. Only admins of a server with several shards get it. */
 type ShardedStatus = Pick<GetClusterStatusResponse, "groups">;
 
-/** Returns the namespaces whose queues this admin would also see if the server had one shard. */
-export function hiddenNamespaces(session: Session, { groups = [] }: ShardedStatus): string[] {
-  if (!["", "default"].includes(session.client.namespace)) return [];
-  return groups.flatMap(({ namespaces = [] }) => namespaces).filter((name) => name !== "default");
-}
-
 /** Tells an admin that a list leaves out the other namespaces. */
-export function noteHiddenNamespaces(session: Session, status: ShardedStatus): void {
-  const [other] = hiddenNamespaces(session, status);
+export function noteHiddenNamespaces(session: Session, { groups = [] }: ShardedStatus): void {
+  if (!["", "default"].includes(session.client.namespace)) return;
+  const other = groups.flatMap(({ namespaces = [] }) => namespaces).find((name) => name !== "default");
   if (other === undefined) return;
   session.note(
     `note: this server has several shards, so only the namespace default is shown. To see another namespace, add for example --namespace ${other}`,

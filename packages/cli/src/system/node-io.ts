@@ -57,9 +57,6 @@ export function nodeIo(): Io {
     get columns() {
       return process.stdout.columns ?? 80;
     },
-    get rows() {
-      return process.stdout.rows ?? 24;
-    },
     env: process.env,
     nowMs: () => Date.now(),
     hostname,
@@ -81,11 +78,6 @@ export function nodeIo(): Io {
     ask,
     sleep,
     interruption,
-    onKey,
-    onResize: (listener) => {
-      process.stdout.on("resize", listener);
-      return () => process.stdout.off("resize", listener);
-    },
     load: {
       server: async () => endsWith(await load("server", () => import("@corvo/server/bundle"))),
       backups: () => load("server", () => import("@corvo/server/bundle")),
@@ -244,21 +236,6 @@ function interruption(): AbortSignal {
     });
   }
   return controller.signal;
-}
-
-/** Reports key presses. This puts the terminal into raw mode, in which Ctrl-C also arrives as a key. */
-function onKey(listener: (key: string) => void): () => void {
-  const { stdin } = process;
-  if (stdin.isTTY !== true) return () => {};
-  const read = (bytes: Buffer): void => listener(bytes.toString("utf8"));
-  stdin.setRawMode(true);
-  stdin.on("data", read);
-  stdin.resume();
-  return () => {
-    stdin.off("data", read);
-    stdin.setRawMode(false);
-    stdin.pause();
-  };
 }
 
 /**

@@ -17,8 +17,6 @@ export interface Surroundings {
   commands?: typeof commands;
   /** Wall clock. Default: noon of 1 January 2026. */
   nowMs?: () => number;
-  /** Keys to press, one after the other. A pattern waits for output since the last key. */
-  keys?: readonly (string | RegExp)[];
   /** Facts about the machine. Default: Node 22, 100 GiB of free disk below /data, no processes. */
   machine?: Partial<Machine>;
   /** Sends Ctrl-C after this time, in milliseconds. */
@@ -48,7 +46,7 @@ export interface Outcome {
 const gib = 1024 ** 3;
 
 /** Wall clock of the tests: noon of 1 January 2026. */
-export const noonMs = Date.parse("2026-01-01T12:00:00Z");
+const noonMs = Date.parse("2026-01-01T12:00:00Z");
 
 /** Runs one command line in this process, with simulated streams, files and clock. */
 export async function runCli(argv: readonly string[], around: Surroundings = {}): Promise<Outcome> {
@@ -56,9 +54,7 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
   const files: Record<string, string> = { ...around.files };
   let interrupted: AbortSignal | undefined;
   const enough = new AbortController();
-  let printed = (): void => {};
   const look = (): void => {
-    printed();
     if (around.interruptWhen?.(outcome)) enough.abort();
   };
   const startedMs = performance.now();
@@ -79,7 +75,6 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
     stderrIsTty: around.tty === true,
     stdinIsTty: around.tty === true,
     columns: around.columns ?? 80,
-    rows: 24,
     env: around.env ?? {},
     nowMs: around.nowMs ?? (() => noonMs + Math.floor(performance.now() - startedMs)),
     hostname: () => "testhost",
@@ -144,27 +139,6 @@ export async function runCli(argv: readonly string[], around: Surroundings = {})
         around.interruptAfterMs === undefined ? enough.signal : AbortSignal.timeout(around.interruptAfterMs);
       return interrupted;
     },
-    onKey: (listener) => {
-      let over = false;
-      const press = async (): Promise<void> => {
-        let from = outcome.out.length;
-        for (const key of around.keys ?? []) {
-          if (key instanceof RegExp) {
-            while (!key.test(outcome.out.slice(from))) await new Promise<void>((resolve) => (printed = resolve));
-            continue;
-          }
-          await new Promise(setImmediate);
-          if (over) return;
-          from = outcome.out.length;
-          listener(key);
-        }
-      };
-      void press();
-      return () => {
-        over = true;
-      };
-    },
-    onResize: () => () => {},
     ask: async (question) => {
       outcome.asked.push(question);
       return around.typed ?? "";
