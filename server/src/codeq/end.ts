@@ -28,7 +28,7 @@ import { executeBatch } from "./batch.js";
 import { codeqCaller, type WorkerRights } from "./caller.js";
 import { invalidRequest } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
-import { findBrief, findLikelyLive, findTask } from "./find-task.js";
+import { findBrief, findLikelyLive } from "./find-task.js";
 import { jobIdOf, taskIdOf } from "./ids.js";
 import { attemptsOf, commandOf, queueOf, resultOf, tagsOf } from "./task.js";
 import { written } from "./written.js";
@@ -199,7 +199,7 @@ export class TaskHolder {
    * job is no longer running.
    */
   private async held(call: Call, id: string, late: "not-owner" | "not-in-progress"): Promise<JobBrief> {
-    const job = findBrief(this.deps, call, jobIdOf(id)) ?? (await findTask(this.deps, call, id, findLikelyLive));
+    const job = findBrief(this.deps, call, jobIdOf(id)) ?? (await findLikelyLive(this.deps, call, jobIdOf(id)));
     if (job === undefined) throw notFound();
     if (job.state !== JobState.active) throw late === "not-owner" ? notOwner() : notInProgress();
     if (!holds(call, job)) throw notOwner();

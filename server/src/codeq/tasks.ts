@@ -5,13 +5,14 @@ import type { JobBrief, JobRecord } from "@corvo/engine";
 import { type CreateTaskRequest, TaskService } from "@corvo/gen/codeq/v1/task_pb.js";
 import { type Call, type Route, RpcError, rejected } from "@corvo/transport";
 import { isEnded } from "../features/artifacts/stored-outcome.js";
+import { findWholeJob } from "../rpc/find-job.js";
 import { decode, encode } from "../util/messages.js";
 import { codeqCaller } from "./caller.js";
 import { TaskClaims } from "./claim.js";
 import { invalidRequest, type NewTask, parseTime, TaskCreator } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { TaskHolder } from "./end.js";
-import { findTask } from "./find-task.js";
+import { jobIdOf } from "./ids.js";
 import { checkOutcomes } from "./outcomes.js";
 import { limitTexts } from "./short-fields.js";
 import { resultOf, taskMessage } from "./task.js";
@@ -35,7 +36,7 @@ export function taskRoutes(deps: CodeqDeps): Route[] {
   const ends = new JobEnds(deps);
   const { method } = TaskService;
   const one = async (call: Call, id: string, missing: string): Promise<JobRecord> => {
-    const job = await findTask(deps, call, id);
+    const job = await findWholeJob(deps, call, jobIdOf(id));
     if (job === undefined) throw rejected("NOT_FOUND", missing);
     return job;
   };

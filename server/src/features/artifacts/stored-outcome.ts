@@ -22,8 +22,8 @@ export interface Outcome {
   result?: string;
   error?: string;
   /**
-   * The output files that a codeQ worker reported. They are stored here only if the job failed or was imported from
-   * codeQ. For a job that was completed in Corvo, they are in the job's own `artifacts` field.
+   * The output files that a codeQ worker reported. They are stored here only if the job failed. For a completed job,
+   * they are in the job's own `artifacts` field.
    */
   artifacts?: StoredArtifact[];
 }
