@@ -100,7 +100,9 @@ test("a create ends if the deleted jobs of its key form a cycle", async () => {
 });
 
 test("a list of dead letters counts their errors", async () => {
-  const ending = { state: "dead", error: "x".repeat(60_000) };
-  for (let i = 0; i < 75; i++) await server.rest.add("long-errors", { ending });
+  for (let i = 0; i < 75; i++) {
+    await server.rest.add("long-errors", { max_retries: 1 });
+    await server.rest.post(`fail/${(await server.rest.take("long-errors")).job_id}`, { error: "x".repeat(60_000) });
+  }
   expect((await server.as("admin").get("admin/dlq/long-errors")).json.tasks).toHaveLength(70);
 });

@@ -13,10 +13,8 @@ test("retry IDs never fill the memory, and do not push out an application's requ
   const newId = () => `corvo-sdk-${randomUUID()}`.padEnd(128, "x");
   const produce = async (stream: Stream) => {
     for (let i = 0; i < 1_000; i++) {
-      const { error } = await stream.ask({
-        retryId: newId(),
-        enqueues: [{ queue: "q", ending: { state: "completed" } }],
-      });
+      // All but the first of these jobs are duplicates, so only the retry IDs take memory.
+      const { error } = await stream.ask({ retryId: newId(), enqueues: [{ queue: "q", uniqueKey: "only" }] });
       expect(error).toBe("");
     }
     stream.end();

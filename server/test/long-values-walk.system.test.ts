@@ -137,7 +137,6 @@ const requests: Record<string, () => Init | Promise<Init>> = {
   ResumeWorker: knownWorker,
   SetCallbackSecret: () => ({ secret: "s" }),
   TestWebhook: () => made("webhooks", { url: "http://127.0.0.1:9/", id: "hook" }).then(() => ({ id: "hook" })),
-  RenewSubscription: async () => ({ id: (await made("subscriptions", { url: "http://127.0.0.1:9/" })).id }),
   PutSchedule: () => ({ name: fresh(), cron: "0 3 * * *", job: { queue: "q" } }),
 };
 
@@ -154,7 +153,6 @@ async function usual(input: DescMessage): Promise<Init> {
 /** What a nested message needs to be valid. */
 const parts: Record<string, Init> = {
   EnqueueRequest: { queue: "q" },
-  JobEnding: { state: "dead" },
   Chain: { steps: [{ queue: "q" }, { queue: "q" }], raw: true },
   ChainStep: { queue: "q" },
   Flow: { group: "g" },

@@ -69,7 +69,7 @@ describe.each(cases)("names inside JSON text, over $transport, $layout.name", ({
       }
       const answer = await callAny(target, transport, access, key, (field) => {
         if (field.message !== undefined)
-          return ["chain", "agent", "usage", "ending", "flow", "limits"].includes(field.name) ? null : undefined;
+          return ["chain", "agent", "usage", "flow", "limits"].includes(field.name) ? null : undefined;
         const names = namesOf(field, restExtensions);
         if (names === Names.json) return chain;
         if (names === Names.queue) return own;

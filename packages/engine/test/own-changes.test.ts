@@ -16,12 +16,12 @@ import {
   FetchRequestSchema,
   FetchResponseSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, parseJobId, Verb } from "@corvo/protocol";
+import { Verb } from "@corvo/protocol";
 import { expect, test } from "vitest";
 import { Bench } from "./kit.js";
 
 type Job = MessageInitShape<typeof EnqueueRequestSchema>;
-const { PENDING, ENDED } = EnqueueOutcome;
+const { PENDING } = EnqueueOutcome;
 
 function send<Schema extends Parameters<typeof create>[0]>(
   bench: Bench,
@@ -49,17 +49,6 @@ function inSealedBatch(bench: Bench): { job: Job; id: string } {
   send(bench, Verb.SEAL_BATCH, SealBatchRequestSchema, { batchId });
   return { job, id };
 }
-
-test("a job depends on the sequence that an earlier one takes and ends with", () => {
-  const bench = new Bench();
-  const { createdMs, seq40 } = parseJobId(add(bench, [{ queue: "q" }]).jobIds[0])!;
-  const jobs = [
-    { queue: "q", ending: { state: "completed" } },
-    { queue: "q", dependsOn: [formatJobId(createdMs, seq40 + 1)], ignoreMissingDependencies: true },
-  ];
-  expect(add(bench, jobs).outcomes).toEqual([ENDED, PENDING]);
-  bench.engine.checkInvariants();
-});
 
 test("the request that crosses the limit of dependent jobs is the last one", () => {
   const dependentsMax = 1000;

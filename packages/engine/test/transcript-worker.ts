@@ -33,7 +33,7 @@ const ackOutcomes = [
   "held",
   "budget_exceeded",
 ];
-const enqueueOutcomes = ["", "pending", "scheduled", "duplicate", "refused", "ended", "merged"];
+const enqueueOutcomes = ["", "pending", "scheduled", "duplicate", "refused", "", "merged"];
 /** The arguments that `requestOf` reads and that have the name of a field. */
 const shortOptions = ["queue", "priority", "agent", "chain", "chain_id", "chain_step"];
 
@@ -296,14 +296,6 @@ export function requestOf(args: Map<string, string>, names: TranscriptNames): En
     priority: args.get("priority"),
     idempotencyKey: args.get("idempotency"),
     callbackUrl: args.get("callback"),
-    ending: args.has("ended")
-      ? {
-          state: args.get("ended"),
-          resultJson: args.get("result"),
-          error: args.get("error"),
-          attempts: Number(args.get("attempts") ?? 1),
-        }
-      : undefined,
     uniqueKey: args.get("unique"),
     uniquePeriod: args.has("period") ? Number(args.get("period")) : undefined,
     maxRetries: args.has("retries") ? Number(args.get("retries")) : undefined,

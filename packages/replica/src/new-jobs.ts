@@ -28,22 +28,16 @@ export function countNewJobs(bytes: Uint8Array): Map<string, number> {
     if ((flags & skippedFlags) !== 0) continue;
     let name = "";
     let fullName = "";
-    forEachJob(
-      verb,
-      bytes,
-      bodyStart,
-      bodyEnd,
-      ({ delayMs, hasScheduledAt, hasFlow, hasEnding, queueStart, queueEnd }) => {
-        if (delayMs > 0 || hasScheduledAt || hasFlow || hasEnding) return;
-        // The jobs of a request usually share a queue, and decoding its name costs more than the rest of this loop.
-        if (!rangeIs(bytes, queueStart, queueEnd, name)) {
-          const prefix = namespaceEnd > namespaceStart ? `${textOf(bytes, namespaceStart, namespaceEnd)}::` : "";
-          name = textOf(bytes, queueStart, queueEnd);
-          fullName = name.startsWith(prefix) ? name : prefix + name;
-        }
-        counts.set(fullName, (counts.get(fullName) ?? 0) + 1);
-      },
-    );
+    forEachJob(verb, bytes, bodyStart, bodyEnd, ({ delayMs, hasScheduledAt, hasFlow, queueStart, queueEnd }) => {
+      if (delayMs > 0 || hasScheduledAt || hasFlow) return;
+      // The jobs of a request usually share a queue, and decoding its name costs more than the rest of this loop.
+      if (!rangeIs(bytes, queueStart, queueEnd, name)) {
+        const prefix = namespaceEnd > namespaceStart ? `${textOf(bytes, namespaceStart, namespaceEnd)}::` : "";
+        name = textOf(bytes, queueStart, queueEnd);
+        fullName = name.startsWith(prefix) ? name : prefix + name;
+      }
+      counts.set(fullName, (counts.get(fullName) ?? 0) + 1);
+    });
   }
   return counts;
 }

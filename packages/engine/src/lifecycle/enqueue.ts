@@ -4,17 +4,11 @@
 
 import { putInt32, putRaw, putText, putUint64, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
-import {
-  EnqueueRequestReader,
-  EnqueueRequestTag,
-  EnqueueResponseTag,
-  JobEndingReader,
-} from "@corvo/gen/corvo/v1/worker_fast.js";
+import { EnqueueRequestReader, EnqueueRequestTag, EnqueueResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { TimestampReader } from "@corvo/gen/google/protobuf/timestamp_fast.js";
 import { durationMs, isRefusal, limits, overflowPrefix, type Refusal, rangeIs } from "@corvo/protocol";
 import type { Command } from "../core/command.js";
 import { textTooLong } from "../core/command.js";
-import { edit, readFacts } from "../core/document.js";
 import { always, type JobRef } from "../core/hooks.js";
 import { noteBytesMax } from "../core/limits.js";
 import { enter } from "../core/lists.js";
@@ -25,18 +19,16 @@ import type { State } from "../core/state.js";
 import { TextKind } from "../core/tables/arena.js";
 import { cutText, putJobIdField, replaceField, textOf } from "../core/tables/bytes.js";
 import { EventType } from "../core/tables/event-types.js";
-import { type FinishedState, JobState } from "../core/tables/job-table.js";
+import { JobState } from "../core/tables/job-table.js";
 import type { Queue } from "../core/tables/queues.js";
 import { tenantOf, unknownNamespace } from "../core/tenant.js";
 import { isStoredUnchanged, writeRequest } from "../core/values.js";
-import { finish } from "./finish.js";
 import { holdJob } from "./holds.js";
-import { importLineage } from "./inheritance.js";
 import { countEnqueued } from "./statistics.js";
 
 /** The values of `corvo.v1.EnqueueOutcome`. */
-export const EnqueueOutcome = { pending: 1, scheduled: 2, duplicate: 3, refused: 4, ended: 5, merged: 6 } as const;
-const statusOf = ["", "pending", "scheduled", "duplicate", "refused", "ended", "merged"];
+export const EnqueueOutcome = { pending: 1, scheduled: 2, duplicate: 3, refused: 4, merged: 6 } as const;
+const statusOf = ["", "pending", "scheduled", "duplicate", "refused", "", "merged"];
 
 const reader = new EnqueueRequestReader();
 const timestamp = new TimestampReader();
@@ -181,13 +173,7 @@ function add(
   countJobMemory(s, row, 1);
   countEnqueued(s, queue);
   s.events.add(EventType.enqueued, seq, createdMs, queue, createdMs);
-  if (r.importedLineageEnd > r.importedLineageStart)
-    importLineage(s, row, buf.subarray(r.importedLineageStart, r.importedLineageEnd));
   if (r.importedHoldEnd > r.importedHoldStart) holdImported(s, row, r);
-  if (r.hasEnding) {
-    endNew(s, row, r);
-    return { outcome: EnqueueOutcome.ended, seq, createdMs };
-  }
   return { outcome: isScheduled ? EnqueueOutcome.scheduled : EnqueueOutcome.pending, seq, createdMs };
 }
 
@@ -253,41 +239,6 @@ export function expiryOf(r: EnqueueRequestReader, fromMs: number): number {
     if (Number.isNaN(afterMs)) return 0;
   }
   return Math.min(Math.max(fromMs + afterMs, 1), Number.MAX_SAFE_INTEGER);
-}
-
-const ending = new JobEndingReader();
-const states: Readonly<Record<string, [FinishedState, number]>> = {
-  completed: [JobState.completed, EventType.completed],
-  dead: [JobState.dead, EventType.dead],
-  cancelled: [JobState.cancelled, EventType.cancelled],
-};
-
-/**
- * Finishes a new job immediately, as the request's `ending` says. This records jobs that another system has processed.
- */
-function endNew(s: State, row: number, r: EnqueueRequestReader): void {
-  const { jobs } = s;
-  const e = ending.read(r.buf, r.endingStart, r.endingEnd);
-  const [state, event] = states[textOf(e.buf, e.stateStart, e.stateEnd)] ?? states.cancelled;
-  const seq = jobs.seq(row);
-  const createdMs = jobs.createdMs(row);
-  jobs.setAttempt(row, Math.min(e.attempts, limits.attemptsMax));
-  const change = edit.clear(e.buf);
-  if (state === JobState.completed) {
-    change.resultStart = e.resultJsonStart;
-    change.resultEnd = e.resultJsonEnd;
-  } else if (state === JobState.dead) {
-    change.failure = true;
-    change.attempt = jobs.attempt(row);
-    change.atMs = s.logTimeMs;
-    change.errorStart = e.errorStart;
-    change.errorEnd = cutText(e.buf, e.errorStart, e.errorEnd, limits.errorBytesMax);
-    jobs.setFailedMs(row, s.logTimeMs);
-  } else {
-    const facts = (change.facts = readFacts(s, row));
-    facts.releaseReason = e.buf.slice(e.errorStart, cutText(e.buf, e.errorStart, e.errorEnd, noteBytesMax));
-  }
-  s.events.add(event, seq, createdMs, finish(s, row, state, change), s.logTimeMs);
 }
 
 /** Follow-up jobs can create this many queues beyond a namespace's quota. The memory limit does not count queues. */

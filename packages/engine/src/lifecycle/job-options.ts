@@ -22,10 +22,10 @@ const timingFields = [
 /** The fields that exports and imports convert or leave out. Add a new option only if copying it would be wrong. */
 const convertedFields = new Set([
   ...timingFields,
-  ...["queue", "payload_json", "tags_json", "checkpoint_json", "priority", "agent", "unique_key", "ending"],
+  ...["queue", "payload_json", "tags_json", "checkpoint_json", "priority", "agent", "unique_key"],
   ...["parent_id", "batch_id", "depends_on", "ignore_missing_dependencies", "schedule_id", "schedule_slot_ms"],
   ...["chain", "chain_id", "chain_step", "chain_config_json", "request_id", "idempotency_key", "validate_only"],
-  ...["imported_hold", "imported_lineage", "imported_workflow", "creator"],
+  ...["imported_hold", "creator"],
 ]);
 
 /** The options that are exported and imported unchanged, under the names of their fields. */

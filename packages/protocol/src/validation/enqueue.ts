@@ -7,7 +7,6 @@ import {
   BatchCallbackReader,
   EnqueueBatchRequestReader,
   EnqueueRequestReader,
-  JobEndingReader,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import {
   EnqueueBatchRequestSchema,
@@ -18,7 +17,7 @@ import { durationMs } from "../duration.js";
 import { checkJson } from "../json.js";
 import { limits } from "../limits.js";
 import { isRefusal } from "../refusal.js";
-import { rangeIs, textOf } from "../utf8.js";
+import { textOf } from "../utf8.js";
 import { checker, payloadTooLarge } from "./fields.js";
 import { batchMemberViolation, followUpFlowViolation, jobFlowViolation } from "./flow.js";
 import { normalizeRelations, relationsFormViolation, relationsViolation } from "./relations.js";
@@ -45,7 +44,6 @@ import {
 
 const job = new EnqueueRequestReader();
 const callback = new BatchCallbackReader();
-const ending = new JobEndingReader();
 
 export const validateEnqueue = hotValidator(
   job,
@@ -137,18 +135,6 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
     return aboutField("INVALID_VALUE", "schedule_id", "can only be set by the server. Remove it from the request.");
   if (r.hasCallbackOf && !options.imported)
     return aboutField("INVALID_VALUE", "callback_of", "can only be set by the server. Remove it from the request.");
-  if (r.importedLineageEnd > r.importedLineageStart && !options.imported)
-    return aboutField(
-      "INVALID_VALUE",
-      "imported_lineage",
-      "can only be set by the server. Remove it from the request.",
-    );
-  if (r.importedWorkflowEnd > r.importedWorkflowStart && !options.imported)
-    return aboutField(
-      "INVALID_VALUE",
-      "imported_workflow",
-      "can only be set by the server. Remove it from the request.",
-    );
   if (r.importedHoldEnd > r.importedHoldStart && !options.imported)
     return aboutField("INVALID_VALUE", "imported_hold", "can only be set by the server. Remove it from the request.");
   return (
@@ -158,8 +144,7 @@ function jobViolation(r: EnqueueRequestReader, options: ValidationOptions): Viol
     (r.callbackUrlEnd > r.callbackUrlStart ? callbackUrlViolation(r, options) : undefined) ??
     (r.delayMs > 0 && r.hasScheduledAt ? conflict("delay_ms", "scheduled_at") : undefined) ??
     relationsViolation(r, options) ??
-    (r.hasFlow ? jobFlowViolation(r, options) : undefined) ??
-    (r.hasEnding ? endingViolation(r) : undefined)
+    (r.hasFlow ? jobFlowViolation(r, options) : undefined)
   );
 }
 
@@ -171,26 +156,7 @@ function creatorViolation(r: EnqueueRequestReader, { sender }: ValidationOptions
 
 function callbackUrlViolation(r: EnqueueRequestReader, { checkHost }: ValidationOptions): Violation | undefined {
   const url = textOf(r.buf, r.callbackUrlStart, r.callbackUrlEnd);
-  // Nothing is sent for a job that has already finished, so its host does not matter.
-  return urlViolation(url, "callback_url", "INVALID_VALUE", r.hasEnding ? undefined : checkHost);
-}
-
-/** Checks a job that finished in another system. It cannot have options that only apply to a job that will run. */
-function endingViolation(r: EnqueueRequestReader): Violation | undefined {
-  const other = Object.entries({
-    agent: r.hasAgent,
-    chain: r.hasChain,
-    depends_on: r.dependsOnCount > 0,
-    batch_id: r.batchIdEnd > r.batchIdStart,
-    unique_key: r.uniqueKeyEnd > r.uniqueKeyStart,
-    scheduled_at: r.hasScheduledAt,
-    delay_ms: r.delayMs > 0,
-  }).find(([, isSet]) => isSet);
-  if (other !== undefined) return conflict("ending", other[0]);
-  const { buf, stateStart, stateEnd, resultJsonStart, resultJsonEnd } = ending.read(r.buf, r.endingStart, r.endingEnd);
-  if (resultJsonEnd === resultJsonStart || rangeIs(buf, stateStart, stateEnd, "completed")) return undefined;
-  const rule = 'is only allowed for a completed job. Remove it, or set the state to "completed".';
-  return aboutField("INVALID_VALUE", "ending.result_json", rule);
+  return urlViolation(url, "callback_url", "INVALID_VALUE", checkHost);
 }
 
 /** Converts a request whose payload is a raw HTTP body to an ordinary enqueue, and validates the result. */

@@ -90,7 +90,6 @@ test("a job that may be merged cannot have an option that needs a job of its own
     agent: { agent: { maxIterations: 2 } },
     scheduled_at: { scheduledAt: { seconds: 1n } },
     callback_url: { callbackUrl: "https://example.com/" },
-    ending: { ending: { state: "completed" } },
   };
   for (const [name, option] of Object.entries(others)) {
     const job = (mode: SequenceMode) => ({ queue: "q", ...option, flow: { sequence: { key: "k", mode } } });
@@ -98,7 +97,7 @@ test("a job that may be merged cannot have an option that needs a job of its own
       `INVALID_VALUE flow.sequence.mode: The field "flow.sequence.mode" is "replace", which cannot be combined with "${name}". Remove "${name}", or use the mode "append".`,
     );
     expect(enqueue(job(APPEND))).not.toContain(":");
-    expect(enqueue(job(CANCEL)).includes(":")).toBe(name === "ending");
+    expect(enqueue(job(CANCEL))).not.toContain(":");
     expect(enqueue(job(REPLACE), { ...defaultOptions, imported: true })).not.toContain(":");
   }
   const jobs = [{ queue: "q", flow: { sequence: { key: "k", mode: REPLACE } } }];

@@ -39,7 +39,7 @@ export function jobFlowViolation(r: EnqueueRequestReader, options: ValidationOpt
   const found = flowViolation(mode, options);
   // An import never merges or cancels jobs, and it restores due times with `scheduled_at`.
   if (found !== undefined || mode <= SequenceMode.APPEND || options.imported) return found;
-  if (mode === SequenceMode.CANCEL) return r.hasEnding ? modeConflict(mode, "ending") : undefined;
+  if (mode === SequenceMode.CANCEL) return undefined;
   const other = unmergeableOption(r);
   if (other !== undefined) return modeConflict(mode, other);
   return mode === SequenceMode.COLLECT ? itemsViolation(r, sequence.size) : maxDelayViolation(r, sequence.maxDelayMs);
@@ -62,7 +62,7 @@ function unmergeableOption(r: EnqueueRequestReader): string | undefined {
   if (r.hasScheduledAt) return "scheduled_at";
   if (r.callbackUrlEnd > r.callbackUrlStart) return "callback_url";
   if (r.creatorEnd > r.creatorStart) return "creator";
-  return r.hasEnding ? "ending" : undefined;
+  return undefined;
 }
 
 function modeConflict(mode: SequenceMode, other: string): Violation {

@@ -142,7 +142,6 @@ function childViolation(r: EnqueueRequestReader): Violation | undefined {
     chain_config_json: r.chainConfigJsonEnd > r.chainConfigJsonStart,
     batch_id: r.batchIdEnd > r.batchIdStart,
     parent_id: r.parentIdEnd > r.parentIdStart,
-    ending: r.hasEnding,
     "flow.sequence.mode": mode === SequenceMode.REPLACE || mode === SequenceMode.COLLECT,
   }).find(([, isSet]) => isSet);
   const rule = "is not allowed, because a child is always a new job that belongs only to its step. Remove the option.";

@@ -63,7 +63,7 @@ export function conflict(field: string, other: string): Violation {
   return aboutField("INVALID_VALUE", field, `cannot be combined with "${other}". Remove one of the two fields.`);
 }
 
-/** Puts a path in quotes, so that a name such as `ending` does not read as an English word. */
+/** Puts a path in quotes, so that a name such as `chain` does not read as an English word. */
 function quotedPath(path: string): string {
   return `"${path.replaceAll('"', "")}"`;
 }

@@ -144,7 +144,7 @@ export function groupDepthRefusal(
   inList: boolean,
 ): Refusal | undefined {
   const max = schedulerOf(queue)?.groupDepthMax ?? 0;
-  if (max === 0 || !r.hasFlow || r.hasEnding) return undefined;
+  if (max === 0 || !r.hasFlow) return undefined;
   const { buf, groupStart, groupEnd } = flowReader.read(r.buf, r.flowStart, r.flowEnd);
   if (groupEnd === groupStart || !needsRoom(s, r, queue, inList)) return undefined;
   const { groups } = flowOf(s);

@@ -69,9 +69,7 @@ export const flowControl = defineFeature({
   hooks: {
     admit: admitJob,
     admitToQueue: groupDepthRefusal,
-    created(s, row, request, queue) {
-      if (!request.hasEnding) addTicket(s, row, request, queue);
-    },
+    created: addTicket,
     admitRetry: (s, _job, request, _action, queue) => admitRetry(s, request, queue),
     revived: (s, row, request, _job, queue) => addTicket(s, row, request, queue),
     admitMove,

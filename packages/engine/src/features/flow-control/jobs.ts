@@ -37,8 +37,7 @@ function readUse(f: FlowReader, i: number): LimitUseReader {
 /** Returns why a new job is rejected. Where nobody would see the error, a job with an unknown limit is held instead. */
 export function admitJob(s: State, r: EnqueueRequestReader, isUnattended: boolean): Refusal | undefined {
   const f = readFlow(r);
-  // An imported job that has already finished needs its limits only if it is retried.
-  if (f.limitsCount === 0 || r.hasEnding) return undefined;
+  if (f.limitsCount === 0) return undefined;
   const refusal = refusalIn(s, f, r.buf, r.queueStart, r.queueEnd);
   if (!isUnattended || refusal?.reason !== "NOT_FOUND") return refusal;
   for (let i = 0; i < f.limitsCount; i++) readUse(f, i); // This throws for malformed bytes before they are stored.

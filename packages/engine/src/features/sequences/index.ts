@@ -148,7 +148,7 @@ function isImport(s: State): boolean {
 
 function addJob(s: State, row: number, r: EnqueueRequestReader, queue: Queue): void {
   const options = optionsOf(r);
-  if (options === undefined || r.hasEnding) return;
+  if (options === undefined) return;
   const member = append(s, row, queue, keyOf(options), options.mode);
   if (member.mode === SequenceMode.APPEND || isImport(s)) return;
   const previous = member.prev === 0 ? undefined : memberTable.bySerial(s, member.prev);

@@ -49,14 +49,6 @@ export const uniqueKeys = defineFeature({
   pagedTables: [locks],
   jobOptions: [EnqueueRequestSchema.field.uniqueKey, EnqueueRequestSchema.field.idempotencyKey],
   jobFlags: [holdsKey, hasIdempotencyKey, hasKeyInQueue],
-  queries: {
-    /** Returns the ID of the job that holds this idempotency key in the tenant's namespace. */
-    jobWithIdempotencyKey(s, tenant, key: string): string | undefined {
-      const lock = lockOfIdempotencyKey(s, tenant, key);
-      if (isRefusal(lock) || lock === -1 || !isHeld(s, lock)) return undefined;
-      return formatJobId(locks.of(s).createdMs(lock), locks.of(s).seq(lock));
-    },
-  },
   hooks: {
     resolveKey(s, tenant, { queue: name, key }) {
       const table = locks.of(s);
@@ -119,7 +111,7 @@ export const uniqueKeys = defineFeature({
       const r = request.read(job.buf, job.requestStart, job.requestEnd);
       if (job.jobFlags & hasIdempotencyKey) {
         const last = findQueueByFullName(s, job.buf, job.queueStart, job.queueEnd)!;
-        dropIdempotencyKey(s, job.seq, r, last, job.startedMs !== 0 || r.hasEnding);
+        dropIdempotencyKey(s, job.seq, r, last, job.startedMs !== 0);
       }
       const queue = originalQueue(s, job, r);
       const table = locks.of(s);

@@ -160,7 +160,7 @@ export const webhooks = defineFeature({
   },
   hooks: {
     created(s, row, r) {
-      if (r.callbackUrlEnd > r.callbackUrlStart && !r.hasEnding) s.jobs.setFlag(row, hasCallback);
+      if (r.callbackUrlEnd > r.callbackUrlStart) s.jobs.setFlag(row, hasCallback);
     },
     revived(s, row, r) {
       if (r.callbackUrlEnd > r.callbackUrlStart) s.jobs.setFlag(row, hasCallback);
