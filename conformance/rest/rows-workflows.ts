@@ -86,11 +86,6 @@ export const workflowRows: readonly Row[] = [
   },
   {
     method: "GET",
-    path: "/chains",
-    cases: [{ what: "newest first", given: aChain, status: 200, answers: { chains: listWith({ id: "{chain}" }) } }],
-  },
-  {
-    method: "GET",
     path: "/jobs/{id}/dependencies",
     cases: [
       {

@@ -20,8 +20,7 @@ async function allPages(url) {
   };
   const job = async (filter, test = () => true) =>
     `jobs/${(await api("jobs/search", { ...filter, limit: 500 })).jobs.find(test).id}`;
-  const [chain] = (await api("chains")).chains;
-  const plain = `queues limits jobs workflows failures schedules batches chains workers tail inbox runs cost cluster
+  const plain = `queues limits jobs workflows failures schedules batches workers tail inbox runs cost cluster
     operations webhooks api-keys roles namespaces audit-logs settings`.split(/\s+/);
   return {
     overview: "",
@@ -37,7 +36,6 @@ async function allPages(url) {
     "dead-job": await job({ state: ["dead"] }),
     "blocked-job": await job({ queue: "reports.generate" }, ({ payload }) => payload.part === "all"),
     batch: `batches/${(await api("batches")).batches[0].id}`,
-    chain: `chains/${chain.id}`,
   };
 }
 

@@ -124,7 +124,6 @@ const lists = [
   "auth/roles",
   "settings/sso",
   "batches",
-  "chains",
   "bulk",
   "errors",
   "workers",

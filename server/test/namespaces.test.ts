@@ -63,11 +63,6 @@ describe.each(layouts)("$name", (layout) => {
         expect([json.id, json.step, json.steps[0].job_id], namespace).toEqual(["mine", step, ids.get(namespace)]);
       }
       for (const namespace of ["acme", "zeta"]) {
-        const { chains } = (await call(namespace, "GET", "chains")).json;
-        expect(
-          chains.map(({ id }: { id: string }) => id),
-          namespace,
-        ).toEqual(["mine"]);
         const found = (await call(namespace, "POST", "jobs/search", { chain_id: "mine" })).json.jobs;
         expect(found.map(({ queue }: { queue: string }) => queue).sort(), namespace).toEqual(
           namespace === "acme" ? ["one", "two"] : ["one"],

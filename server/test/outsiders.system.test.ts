@@ -63,7 +63,7 @@ async function populate(rest: Rest, name: string, text: string): Promise<Known> 
   await send("steps", { updates: [{ ...(await start()), steps, suspend: { steps: [name] } }] });
   const { batch_id } = await send("batch", { callback_queue: name, callback_payload: data });
   await add({ batch_id, parent_id: active.job_id, depends_on: [active.job_id] });
-  await add({ chain: { steps: [{ queue: name }, { queue: name, payload: data }] } });
+  const chained = await add({ chain: { steps: [{ queue: name }, { queue: name, payload: data }] } });
 
   const schedule = { name, cron: "@daily", description: text, job: { queue: name, payload: data } };
   await send("schedules", schedule);
@@ -76,13 +76,12 @@ async function populate(rest: Rest, name: string, text: string): Promise<Known> 
   const keys: { name: string; key_hash: string }[] = (await rest.get("auth/keys")).json;
   known.otherIds.push(
     batch_id,
-    (await rest.get("chains")).json.chains[0].id,
+    (await rest.get(`jobs/${chained}`)).json.chain_id,
     keys.find((key) => key.name === name)!.key_hash,
     (await send("jobs/bulk", bulk)).bulk_operation_id,
     (await rest.get(`errors?queue=${name}`)).json.groups[0].id,
     (await send("approval-policies", { name: text, queue: name })).id,
     (await send("webhooks", { url: `${nowhere}/${text}`, enabled: false })).id,
-    (await send("subscriptions", { url: `${nowhere}/${text}`, queues: [`${name}.unused`] })).id,
   );
   return known;
 }

@@ -85,7 +85,6 @@ describe.each(layouts)("$name", (layout) => {
       );
       for (const [path, field] of [
         ["batches", "batches"],
-        ["chains", "chains"],
         ["schedules", "schedules"],
       ] as const) {
         const first = (await get("plain", `${path}?limit=1`)).json;

@@ -53,11 +53,6 @@ test("areas with error codes of their own: what is wrong is a matter of usage, w
     code: 3,
     err: 'error: schedule "nope" not found\nhint:  list them with: corvo schedule list\n',
   });
-  server.on("GET /api/v1/chains/nope", 404, { error: 'chain "nope" not found', code: "NOT_FOUND" });
-  expect(await corvo("chain show nope")).toMatchObject({
-    code: 3,
-    err: expect.stringContaining("list them with: corvo chain list"),
-  });
   server.on("POST /api/v1/enqueue", 403, {
     error: `queue "other" is outside the key's queue scope`,
     code: "FORBIDDEN",

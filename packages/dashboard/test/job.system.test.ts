@@ -61,18 +61,10 @@ it("shows the queue of each dependency and follows it to the root cause", async 
   await page.locator('[data-row="extract"]').getByText("1 job died recently").waitFor();
 });
 
-it("leads from a job to its chain or batch", async () => {
+it("shows a job's chain, and leads from a job to its batch", async () => {
   const step = await server.rest.add("one", { chain: { steps: [{ queue: "one" }, { queue: "two" }] } });
   const { page } = await open(`${server.url}/ui/jobs/${step}`);
-  const follow = async (kind: string): Promise<void> => {
-    await page.getByRole("tab", { name: "Related jobs" }).click();
-    await page
-      .getByRole("heading", { name: `Part of ${kind}` })
-      .getByRole("link")
-      .click();
-  };
-  await follow("chain");
-  await page.getByText("step 1 of 2").waitFor();
+  await page.getByRole("tab", { name: "Related jobs" }).click();
   await page
     .getByRole("listitem")
     .filter({ hasText: /two.*Step 2.*not enqueued/ })
@@ -81,7 +73,8 @@ it("leads from a job to its chain or batch", async () => {
   const batch = { jobs: [{ queue: "part" }, { queue: "part" }], batch: { callback_queue: "done" } };
   const [first, second] = (await server.rest.post("enqueue/batch", batch)).json.job_ids;
   await page.goto(`${server.url}/ui/jobs/${first}`);
-  await follow("batch");
+  await page.getByRole("tab", { name: "Related jobs" }).click();
+  await page.getByRole("heading", { name: "Part of batch" }).getByRole("link").click();
   await page.getByText("will be enqueued in done").waitFor();
   await page.locator(`[data-row="${second}"]`).waitFor();
 });

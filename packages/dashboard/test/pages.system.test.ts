@@ -13,13 +13,11 @@ beforeAll(async () => {
   ui = demo.ui;
   const dead = (await demo.rest.post("jobs/search", { state: ["dead"], limit: 1 })).json.jobs[0].id;
   const [batch] = (await demo.rest.get("batches")).json.batches;
-  const [chain] = (await demo.rest.get("chains")).json.chains;
   examples = {
     "queues/:name": "queues/emails.send",
     "limits/:name": "limits/tenant",
     "jobs/:id": `jobs/${dead}`,
     "batches/:id": `batches/${batch.id}`,
-    "chains/:id": `chains/${chain.id}`,
   };
 });
 

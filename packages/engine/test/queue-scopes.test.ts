@@ -46,13 +46,10 @@ function keys() {
 
 const chainOf = (...queues: string[]) => ({ steps: queues.map((queue) => ({ queue })) });
 
-test("a page of large schedules or chains ends early, also if it hides them, and the next ones have the rest", () => {
+test("a page of large schedules ends early, also if it hides them, and the next ones have the rest", () => {
   const { bench, all } = keys();
   const chain = chainOf(...Array(1000).fill("a"));
-  for (let i = 0; i < 30; i++) {
-    all.put(`s${i}`, { queue: "a", chain });
-    all.enqueue({ queue: "a", chain });
-  }
+  for (let i = 0; i < 30; i++) all.put(`s${i}`, { queue: "a", chain });
   for (const [queueScope, lengths] of [
     ["", [21, 9]],
     ["mail*", [0, 0]],
@@ -60,12 +57,8 @@ test("a page of large schedules or chains ends early, also if it hides them, and
     const reads = bench.engine.reads({ flags: 0, namespace: "acme", queueScope });
     const schedules = [reads.schedules(0, 1000)];
     schedules.push(reads.schedules(schedules[0].next, 1000));
-    const chains = [reads.chains({ after: "", max: 1000 }, "")];
-    chains.push(reads.chains({ after: chains[0].next, max: 1000 }, ""));
-    for (const pages of [schedules, chains]) {
-      expect(pages.map(({ found }) => found.length)).toEqual(lengths);
-      expect(pages.map(({ next }) => Boolean(next))).toEqual([true, false]);
-    }
+    expect(schedules.map(({ found }) => found.length)).toEqual(lengths);
+    expect(schedules.map(({ next }) => Boolean(next))).toEqual([true, false]);
   }
 });
 

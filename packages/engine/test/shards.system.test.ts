@@ -325,13 +325,13 @@ describe("splitting one shard into several", () => {
       queues: reads.queues(),
       counts: reads.counts("", 0, bench.nowMs),
       batches: reads.batches(page, "").found,
-      chains: reads.chains(page, "").found,
+      chains: reads.allChains(),
       schedules: Object.values(reads.schedules(0, 100)).filter(Array.isArray).flat(),
       workers: reads.workers(),
       webhooks: reads.webhooks().filter((one) => one.namespace === namespace),
       policies: reads.policies().filter((one) => one.namespace === namespace),
       budgets: reads.budgets(bench.nowMs),
-      documents: reads.documents("", "", 100),
+      documents: reads.allDocuments("").filter((one) => bench.engine.namespaceName(one.namespace) === namespace),
       memory: [reads.memoryOf(namespace)].filter(Boolean),
     };
   }
@@ -411,7 +411,7 @@ describe("splitting one shard into several", () => {
       spent: engine.spentTodayUsd(),
       order: engine.workerOrder("acme", "quiet"),
       remembers: engine.remembers(Verb.ENQUEUE, "acme", remembered.body),
-      hasKey: engine.reads({ flags: 0, namespace: "acme" }).jobWithIdempotencyKey("k") !== undefined,
+      hasKey: engine.reads({ flags: 0, namespace: "acme" }).jobIdOfKey("idempotency:k") !== "",
     });
     expect(parts.map(facts)).toEqual([
       { keys: 1, pendingOfServer: 1, spent: 0, order: "", remembers: false, hasKey: false },

@@ -87,9 +87,7 @@ test("a tenant reads only its own things, under the names that it uses", () => {
     const job = reads.findLive(parseJobId(id)!);
     return {
       queues: reads.queues().map(({ name }) => name),
-      chains: reads
-        .chains({ after: "", max: 9 }, "")
-        .found.map((chain) => [chain.id, ...chain.steps.map(({ queue }) => queue)]),
+      chains: reads.allChains().map((chain) => [chain.id, ...chain.steps.map(({ queue }) => queue)]),
       job: job && [job.queue, job.chainId],
     };
   };
@@ -228,23 +226,21 @@ test("the steps of a chain run in the namespace of its job, whoever added it", (
   acme.enqueue({ queue: "first", chain: { steps: [{ queue: "first" }, { queue: "second" }] }, chainId: "c" });
   acme.ack(acme.fetch("first"));
   expect(bench.engine.queues().map(({ name }) => name)).toEqual(["acme::first", "acme::second"]);
-  expect(bench.engine.chains({ after: "", max: 9 }, "").found.map(({ id }) => id)).toEqual(["acme::c"]);
+  expect(bench.engine.allChains().map(({ id }) => id)).toEqual(["acme::c"]);
 });
 
-test("a list of chains does not look at all those of others in one go", () => {
+test("a list of batches does not look at all those of others in one go", () => {
   const { bench, acme, beta } = callers();
-  const chain = { steps: [{ queue: "first" }] };
-  beta.enqueue({ queue: "first", chain, chainId: "b1" });
-  beta.enqueue({ queue: "first", chain, chainId: "b2" });
-  for (let i = 0; i < 10; i++) acme.enqueue({ queue: "first", chain, chainId: `a${i}` });
+  for (const caller of [beta, beta, ...Array<Caller>(10).fill(acme)])
+    caller.apply(Verb.CREATE_BATCH, (w) => encodeCreateBatchRequest(w, { callbackQueue: "done" }));
   const reads = bench.engine.reads({ flags: 0, namespace: "beta" });
-  const pages: string[][] = [];
-  for (let after = ""; pages.length === 0 || after !== ""; ) {
-    const { found, next } = reads.chains({ after, max: 1, lookMax: 4 }, "running");
-    pages.push(found.map(({ id }) => id));
+  const sizes: number[] = [];
+  for (let after = ""; sizes.length === 0 || after !== ""; ) {
+    const { found, next } = reads.batches({ after, max: 1, lookMax: 4 }, "");
+    sizes.push(found.length);
     after = next;
   }
-  expect(pages).toEqual([[], [], ["b2"], ["b1"]]);
+  expect(sizes).toEqual([0, 0, 1, 1]);
 });
 
 test("no namespace takes the schedules of others", () => {

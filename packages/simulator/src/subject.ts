@@ -264,9 +264,8 @@ export class Subject {
 
   chains(): ChainRecord[] {
     return this.#engine
-      .chains({ after: "", max: Number.POSITIVE_INFINITY }, "")
-      .found.reverse()
-      .map(({ serial: _, id, endedMs, ...rest }) => ({ id: chainIdOf(id), ...rest, endedMs: given(endedMs) }));
+      .allChains()
+      .map(({ id, endedMs, ...rest }) => ({ id: chainIdOf(id), ...rest, endedMs: given(endedMs) }));
   }
 
   /** Returns the counts of children, by the namespace and ID of their parent. */

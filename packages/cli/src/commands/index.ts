@@ -26,7 +26,6 @@ import { enqueue } from "./enqueue.js";
 import { errorGroup } from "./errors.js";
 import { eventGroup } from "./events.js";
 import { fetch } from "./fetch.js";
-import { importGroup } from "./import.js";
 import { deleteJobs, explain, move, reject, retry } from "./jobs.js";
 import { keyGroup } from "./keys.js";
 import { limitGroup } from "./limits.js";
@@ -49,8 +48,6 @@ import { server } from "./server.js";
 import { status } from "./status.js";
 import { signal, steps } from "./steps.js";
 import { retentionGroup, textIndex } from "./storage.js";
-import { subscriptionGroup } from "./subscriptions.js";
-import { top } from "./top.js";
 import { undelete } from "./undelete.js";
 import { cacheGroup, usage } from "./usage.js";
 import { verify } from "./verify.js";
@@ -60,7 +57,7 @@ import { waitingSteps } from "./waiting-steps.js";
 import { webhookGroup } from "./webhooks.js";
 import { authStatus, whoami } from "./whoami.js";
 import { listWorkers, showWorker } from "./workers.js";
-import { batchGroup, chainGroup, children, dependencies } from "./workflows.js";
+import { batchGroup, children, dependencies } from "./workflows.js";
 
 /** Commands that people type often. They are taught by one word, and can also be found under their noun. */
 const shortNames: Readonly<Record<string, string>> = {
@@ -157,12 +154,12 @@ const authGroup: CommandGroup = {
 };
 
 const layout: Readonly<Record<string, readonly AnyCommand[]>> = {
-  Jobs: [jobGroup, scheduleGroup, batchGroup, chainGroup, errorGroup, operationGroup],
+  Jobs: [jobGroup, scheduleGroup, batchGroup, errorGroup, operationGroup],
   Queues: [queueGroup, workerGroup, limitGroup, groupGroup, retentionGroup],
   Agents: [budgetGroup, approvalPolicyGroup, usage, cacheGroup, mcp],
-  Integrations: [eventGroup, webhookGroup, subscriptionGroup, outboxGroup, importGroup],
+  Integrations: [eventGroup, webhookGroup, outboxGroup],
   Access: [authGroup, keyGroup, roleGroup, namespaceGroup, auditLog],
-  Server: [dev, server, status, top, doctor, clusterGroup, backupGroup, debugGroup, bench, seedGroup],
+  Server: [dev, server, status, doctor, clusterGroup, backupGroup, debugGroup, bench, seedGroup],
   Settings: [contextGroup, completionCommand(() => commands), version],
 };
 

@@ -1,4 +1,4 @@
-// The commands for jobs that are related to each other: `batch`, `chain`, `deps` and `children`.
+// The commands for jobs that are related to each other: `batch`, `deps` and `children`.
 
 import { methods } from "@corvo/gen/corvo/cli.js";
 import type { Batch, GetChildrenResponse } from "@corvo/gen/corvo/rest-types.js";
@@ -12,7 +12,6 @@ import { elements, RawJson } from "../text/json.js";
 import { declared, rpcCommand } from "./rpc-command.js";
 
 const exampleBatch = "batch_18a3f7c2e41b9a000000000c41";
-const exampleChain = "chn_18a3f7c2e41b9a000000000c42";
 const exampleJob = "job_18a3f7c2e41b9a000000000c41";
 
 const callbackFlags = new RequestFlags(methods.createBatch.fields, {
@@ -69,41 +68,6 @@ export const batchGroup: CommandGroup = {
   name: "batch",
   summary: "track a group of jobs and run a callback when all have finished",
   subcommands: [declared("batch create"), enqueueBatch, declared("batch seal"), showBatch],
-};
-
-const showChain = rpcCommand("getChain", {
-  command: "show <chain=chain_id>",
-  summary: "show the progress of a chain and its jobs",
-  examples: [`corvo chain show ${exampleChain}`],
-  print(chain, session) {
-    session.line(`Chain ${chain.id}: ${chain.state}`);
-    for (const [i, step] of chain.steps.entries())
-      session.line(`${i === chain.step ? ">" : " "} ${i}  ${step.queue}  ${step.job_id ?? "-"}`);
-    if (chain.on_failure) session.line(`  on failure  ${chain.on_failure.queue}  ${chain.on_failure.job_id ?? "-"}`);
-    if (chain.on_exit) session.line(`  on exit     ${chain.on_exit.queue}  ${chain.on_exit.job_id ?? "-"}`);
-  },
-});
-
-const listChains = rpcCommand("listChains", {
-  command: "list",
-  summary: "list chains, newest first",
-  examples: ["corvo chain list", "corvo chain list --state failed"],
-  table: (session) => ({
-    empty: "No chains",
-    columns: [
-      { title: "CHAIN", value: (chain) => chain.id },
-      { title: "STATE", value: (chain) => chain.state },
-      { title: "STEP", value: (chain) => `${chain.step + 1}/${chain.steps.length}`, right: true },
-      { title: "CREATED", value: (chain) => session.time(chain.created_at) },
-      { title: "STEPS", value: (chain) => chain.steps.map((step) => step.queue).join(" > "), cut: true },
-    ],
-  }),
-});
-
-export const chainGroup: CommandGroup = {
-  name: "chain",
-  summary: "inspect chains of jobs that run in sequence",
-  subcommands: [showChain, listChains],
 };
 
 export const dependencies = rpcCommand("getDependencies", {

@@ -78,7 +78,7 @@ const icons = {
   failures: OctagonX,
   schedules: CalendarClock,
   batches: Boxes,
-  chains: Workflow,
+  children: Workflow,
   workflows: Hourglass,
   workers: Cpu,
   tail: Activity,

@@ -36,7 +36,6 @@ export const navigation: readonly { title: string; pages: readonly Destination[]
         method: "ScheduleService/ListSchedules",
       },
       { to: "batches", label: "Batches", icon: "batches", method: "BatchService/ListBatches" },
-      { to: "chains", label: "Chains", icon: "chains", method: "BatchService/ListChains" },
       { to: "workers", label: "Workers", icon: "workers", key: "w", method: "ClusterService/ListWorkers" },
       { to: "tail", label: "Live tail", icon: "tail", key: "l", method: "WorkerService/Subscribe" },
     ],

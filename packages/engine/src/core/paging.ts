@@ -34,16 +34,13 @@ export interface Page<R> {
   next: string;
 }
 
-/**
- * Returns one page of the tenant's rows, newest first. `read` returns undefined to skip a row cheaply. Otherwise it
- * returns the record, and the number of chain steps that were read for it.
- */
+/** Returns one page of the tenant's rows, newest first. `read` returns undefined to skip a row cheaply. */
 export function pageOfNewest<R extends AnyRow, T>(
   s: State,
   tenant: Tenant,
   table: Table<R>,
   { after, max, lookMax = 100_000 }: PageQuery,
-  read: (row: R) => { record: T; steps: number } | undefined,
+  read: (row: R) => T | undefined,
 ): Page<T> {
   const found: T[] = [];
   const below = Number(after);
@@ -56,8 +53,8 @@ export function pageOfNewest<R extends AnyRow, T>(
     const item = tenant.allNamespaces || row.namespace === tenant.namespace ? read(row) : undefined;
     const isShown = item !== undefined && canAccessRow(s, table, row, tenant);
     if (left-- === 0 || (isShown && found.length === max)) return { found, next };
-    if (isShown) found.push(item.record);
-    if (item !== undefined) bytes += recordBytes(row.byteLength, item.steps);
+    if (isShown) found.push(item);
+    if (item !== undefined) bytes += row.byteLength;
     next = String(row.serial);
   }
   return { found, next: "" };

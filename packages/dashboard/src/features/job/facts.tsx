@@ -50,7 +50,7 @@ export function JobFacts({ job }: { job: Job }) {
         </Link>
       ),
     ],
-    ["Chain", job.chainId && <Link to={at("chains", job.chainId)}>step {(job.chainStep ?? 0) + 1}</Link>],
+    ["Chain", job.chainId && `step ${(job.chainStep ?? 0) + 1}`],
     ["Batch", job.batchId && <Link to={at("batches", job.batchId)}>{job.batchId}</Link>],
     ["Schedule", job.scheduleId],
     ["Cost", job.costUsd > 0 && money(job.costUsd)],

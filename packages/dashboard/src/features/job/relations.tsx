@@ -12,7 +12,7 @@ import { useLive } from "../../live/use-live.js";
 import { Link } from "../../router/link.js";
 import { at } from "../../router/location.js";
 import { BatchGraph } from "../batches/batch-graph.js";
-import { ChainGraph } from "../chains/chain.js";
+import { ChainGraph } from "./chain-graph.js";
 
 const everyMs = 5000;
 
@@ -65,13 +65,8 @@ function Section({ title, children }: { title: ReactNode; children: ReactNode })
 
 function InChain({ chainId, jobId }: { chainId: string; jobId: string }) {
   const found = useLive(BatchService.method.getChain, { chainId }, { everyMs });
-  const link = (
-    <Link className="link" to={at("chains", chainId)}>
-      {chainId}
-    </Link>
-  );
   return (
-    <Section title={<>Part of chain {link}</>}>
+    <Section title={`Part of chain ${chainId}`}>
       <Loaded query={found}>{({ chain }) => chain && <ChainGraph chain={chain} currentJobId={jobId} />}</Loaded>
     </Section>
   );

@@ -29,7 +29,7 @@ const kinds: Readonly<Record<number, { term: string; label: string; icon: IconNa
   [WaitKind.SIGNAL]: { term: "signal", label: "a signal", icon: "tail" },
   [WaitKind.SLEEP]: { term: "sleep", label: "a sleep to end", icon: "scheduled" },
   [WaitKind.QUESTION]: { term: "question", label: "an answer", icon: "held" },
-  [WaitKind.CHILD]: { term: "child", label: "child jobs", icon: "chains" },
+  [WaitKind.CHILD]: { term: "child", label: "child jobs", icon: "children" },
   [WaitKind.RACE]: { term: "race", label: "a race to end", icon: "workflows" },
 };
 

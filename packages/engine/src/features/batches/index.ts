@@ -319,7 +319,7 @@ function batchState(batch: Batch): BatchRecord["state"] {
 
 function findShownBatch(s: State, tenant: Tenant, id: string): BatchRecord | undefined {
   const batch = findVisible(s, batchTable, id, tenant);
-  return batch && readBatch(s, tenant, batch).record;
+  return batch && readBatch(s, tenant, batch);
 }
 
 /** Lists batches, newest first. An empty `state` matches all of them. */
@@ -329,9 +329,9 @@ function listBatches(s: State, tenant: Tenant, page: PageQuery, state: string): 
   );
 }
 
-function readBatch(s: State, tenant: Tenant, batch: Batch) {
+function readBatch(s: State, tenant: Tenant, batch: Batch): BatchRecord {
   const { callbackQueue, callbackPayload, callbackJobId } = batch.load();
-  const record: BatchRecord = {
+  return {
     serial: batch.serial,
     id: batch.key,
     state: batchState(batch),
@@ -342,5 +342,4 @@ function readBatch(s: State, tenant: Tenant, batch: Batch) {
     createdMs: batch.createdMs,
     completedMs: batch.completedMs,
   };
-  return { record, steps: 0 };
 }

@@ -12,13 +12,12 @@ import {
   encodeEnqueueRequest,
 } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { asciiWord, eachJsonField, entityId, pageSize, refuse, toMessage, trimAscii } from "@corvo/protocol";
+import { asciiWord, eachJsonField, entityId, refuse, toMessage, trimAscii } from "@corvo/protocol";
 import { defer } from "../../core/command.js";
 import { type DocumentEdit, readFacts } from "../../core/document.js";
 import { defineFeature, jobFlag, query } from "../../core/feature.js";
 import type { Acknowledgement } from "../../core/hooks.js";
-import { type Page, type PageQuery, pageOfNewest } from "../../core/paging.js";
-import { addNamed, findNamed, findVisible, tenantOfJob } from "../../core/resolve.js";
+import { addNamed, findNamed, findVisible, tenantOfJob, visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { encode, textOf } from "../../core/tables/bytes.js";
 import { JobState } from "../../core/tables/job-table.js";
@@ -58,7 +57,6 @@ export interface ChainStepRecord {
 }
 
 export interface ChainRecord {
-  serial: number;
   id: string;
   state: ChainState;
   step: number;
@@ -81,12 +79,13 @@ export const chains = defineFeature({
       if (chain === undefined) return refuse("NOT_FOUND", `chain "${chainId}" not found`, { field: "chain_id" });
       return { chain: toMessage(ChainInfoSchema, chain) };
     }),
-    query(BatchService.method.listChains, (s, tenant, { state, limit, cursor }) => {
-      const { found, next } = listChains(s, tenant, { after: cursor, max: pageSize(limit, 50) }, state);
-      return { chains: found.map((chain) => toMessage(ChainInfoSchema, chain)), cursor: next };
-    }),
   ],
-  queries: { chain: findShownChain, chains: listChains },
+  queries: {
+    chain: findShownChain,
+    /** Returns all of the tenant's chains at once, so that the simulator can compare them with its model. */
+    allChains: (s, tenant): ChainRecord[] =>
+      visibleRows(s, chainTable, tenant).map((chain) => readChain(s, tenant, chain)),
+  },
   hooks: {
     admit(s, r) {
       if (!r.hasChain) return undefined;
@@ -253,17 +252,10 @@ function stepRequest(
 
 function findShownChain(s: State, tenant: Tenant, id: string): ChainRecord | undefined {
   const chain = findVisible(s, chainTable, id, tenant);
-  return chain && readChain(s, tenant, chain).record;
+  return chain && readChain(s, tenant, chain);
 }
 
-/** Lists chains, newest first. An empty `state` matches all of them. */
-function listChains(s: State, tenant: Tenant, page: PageQuery, state: string): Page<ChainRecord> {
-  return pageOfNewest(s, tenant, chainTable, page, (chain) =>
-    state === "" || chainStates[chain.state] === state ? readChain(s, tenant, chain) : undefined,
-  );
-}
-
-function readChain(s: State, tenant: Tenant, chain: ChainRow) {
+function readChain(s: State, tenant: Tenant, chain: ChainRow): ChainRecord {
   const value = chain.load();
   const jobIds = jobIdsByStep(s, chain, value);
   const byStep = new Map<number, ChainStepRecord>();
@@ -272,8 +264,7 @@ function readChain(s: State, tenant: Tenant, chain: ChainRow) {
       queue: writtenNameFor(s, tenant, chain.namespace, textOf(queue)),
       jobId: jobIds.get(number) ?? "",
     });
-  const record: ChainRecord = {
-    serial: chain.serial,
+  return {
     id: chainNameFor(s, tenant, chain.namespace, chain.key),
     state: chainStates[chain.state],
     step: chain.step,
@@ -283,5 +274,4 @@ function readChain(s: State, tenant: Tenant, chain: ChainRow) {
     createdMs: chain.createdMs,
     endedMs: chain.endedMs,
   };
-  return { record, steps: record.steps.length };
 }

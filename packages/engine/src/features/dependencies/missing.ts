@@ -17,9 +17,7 @@ import { edgesTo, type Target, targets } from "./graph.js";
 /** Returns one page of the dependencies that have ended, but that still block a job. */
 export function endedDependencies(s: State, tenant: Tenant, after: string) {
   return pageOfNewest(s, tenant, targets, { after, max: 500, lookMax: 5000 }, (target) =>
-    blockedJobs(s, target, 1).length === 0
-      ? undefined
-      : { record: { serial: target.serial, jobId: target.key }, steps: 0 },
+    blockedJobs(s, target, 1).length === 0 ? undefined : { serial: target.serial, jobId: target.key },
   );
 }
 
