@@ -25,19 +25,10 @@ const aBatch = async (world: World) => {
   const { json } = await world.rest.post("batch", { callback_queue: world.queue() });
   return { batch: String(json?.batch_id) };
 };
-const aChain = async (world: World) => {
-  const queue = world.queue();
-  const { json } = await world.rest.post("enqueue", { queue, chain: { steps: [{ queue }, { queue }] } });
-  return { queue, chain: String((await world.rest.get(`jobs/${json?.job_id}`)).json?.chain_id) };
-};
 const aWebhook = async (world: World) => {
   const id = world.queue();
   await world.rest.post("webhooks", { id, url: "https://hooks.example.com/x", enabled: true });
   return { hook: id };
-};
-const aSubscription = async (world: World) => {
-  const { json } = await world.rest.post("subscriptions", { url: "http://workers.invalid/x", queues: [world.queue()] });
-  return { id: String(json?.id) };
 };
 const aNamespace = async (world: World) => {
   const name = world.queue().replaceAll(".", "-");
@@ -117,13 +108,6 @@ export const more: readonly CliRow[] = [
       { line: "batch seal {batch}", given: aBatch, out: /^Batch completed; callback job_\S+\n$/ },
       { line: "batch show {batch}", given: aBatch, out: /^Batch \{batch\}: open\n/ },
       { line: "batch list -o json", given: aBatch, json: anything },
-    ],
-  },
-  {
-    command: "chain show, list",
-    cases: [
-      { line: "chain show {chain}", given: aChain, out: /^Chain \{chain\}: running\n/ },
-      { line: "chain list -o json", given: aChain, json: anything },
     ],
   },
   { command: "schedule list", cases: [{ line: "schedule list -o json", given: aSchedule, json: anything }] },
@@ -233,20 +217,6 @@ export const more: readonly CliRow[] = [
     cases: [
       { line: "webhook set-callback-secret whsec_c2VjcmV0", out: "Callback secret replaced\n" },
       { line: "webhook callback-secret", out: /^whsec_\S+\n$/ },
-    ],
-  },
-  {
-    command: "subscription create, list, renew, delete",
-    cases: [
-      {
-        line: "subscription create http://workers.invalid/x --queue {queue} --mode group --group g --min-interval-seconds 9",
-        given: aQueue,
-        out: /^Subscription \S+ created; it expires at 2/,
-      },
-      { line: "subscription list", given: aSubscription, out: /CREATED BY.*\(none\)/s },
-      { line: "subscription renew {id} --ttl-seconds 60", given: aSubscription, out: /renewed; it expires at 2/ },
-      { line: "subscription delete {id} -y", given: aSubscription, out: "Subscription {id} deleted\n" },
-      { line: "subscription delete none -y", code: 3, err: /corvo subscription list/ },
     ],
   },
   {
@@ -377,13 +347,6 @@ export const more: readonly CliRow[] = [
     cases: [
       { line: "debug runtime -o json", json: { heap_inuse_bytes: anything } },
       { line: "debug profile p --kind nope", code: 2, err: /nope/ },
-    ],
-  },
-  {
-    command: "import codeq",
-    cases: [
-      { line: "import codeq", code: 2, err: /--redis is missing/ },
-      { line: "import codeq --redis 127.0.0.1:1", code: 6, err: /Redis at 127\.0\.0\.1:1: .*ECONNREFUSED/ },
     ],
   },
   { command: "bench", cases: [{ line: "bench --help", around: { load: { bench: () => import("@corvo/bench") } } }] },

@@ -7,7 +7,6 @@ import { jobControlRows } from "./rows-job-control.js";
 import { liveRows } from "./rows-live.js";
 import { patternRows } from "./rows-patterns.js";
 import { scheduleRows } from "./rows-schedules.js";
-import { subscriptionRows } from "./rows-subscriptions.js";
 import { workflowRows } from "./rows-workflows.js";
 import { int, listOf, listWith, text, time } from "./shape.js";
 
@@ -93,7 +92,6 @@ export const oursRows: readonly Row[] = [
   ...liveRows,
   ...scheduleRows,
   ...deliveryRows,
-  ...subscriptionRows,
   ...bulkTaskRows,
   ...flowRows,
   ...patternRows,

@@ -165,10 +165,6 @@ describe.each(layouts)("$name", (layout) => {
       for (const [path, body] of [
         ["/batch", { callback_queue: marker, callback_payload: { marker } }],
         ["/webhooks", { url: `http://192.0.2.1/${marker}`, enabled: false }],
-        [
-          "/subscriptions",
-          { url: `http://workers.invalid/${marker}`, queues: [`${marker}.unused`], ttl_seconds: 3600 },
-        ],
         ["/approval-policies", { name: marker, queue: marker }],
         ["/schedules", { name: marker, cron: "0 0 1 1 *", job: { queue: marker, payload: { marker } } }],
         ["/budgets", { scope: "queue", target: marker, daily_usd: 5 }],

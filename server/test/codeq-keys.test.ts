@@ -8,7 +8,6 @@ import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
-import { SubscriptionService as OwnSubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { type CreateAck, type ProducerEventSchema, ProducerStream } from "@corvo/gen/producerpb/producer_pb.js";
 import { Verb } from "@corvo/protocol";
@@ -57,8 +56,8 @@ const equals = new Map<DescMethod, DescMethod | undefined>([
   [operation.getTopic, undefined],
   [operation.putTopic, undefined],
   [operation.deleteTopic, undefined],
-  [SubscriptionService.method.subscribe, OwnSubscriptionService.method.createSubscription],
-  [SubscriptionService.method.renewSubscription, OwnSubscriptionService.method.renewSubscription],
+  [SubscriptionService.method.subscribe, undefined],
+  [SubscriptionService.method.renewSubscription, undefined],
 ]);
 const ofCodeq = accesses.filter(({ method }) => method.parent.typeName.startsWith("codeq."));
 

@@ -97,7 +97,7 @@ describe("a namespace in shard 2", () => {
     const { url, received } = await newReceiver();
     const webhook = { url: `${url}/webhook`, enabled: true, events: ["completed"], queues: ["told"] };
     const { id } = (await acme.post("webhooks", webhook)).json;
-    await acme.post("subscriptions", { url: `${url}/subscription`, queues: ["told"] });
+    await acme.post("/v1/codeq/workers/subscriptions", { callbackUrl: `${url}/subscription`, eventTypes: ["told"] });
     await acme.add("told", { callback_url: `${url}/callback` });
     await expect.poll(() => received.length).toBe(1);
     await complete(acme, "told");
@@ -274,7 +274,6 @@ describe("an admin of default who selects no namespace", () => {
       schedule: ["schedules", { name: "foreign", cron, job: { queue } }],
       "queue budget": ["budgets", { scope: "queue", target: queue, daily_usd: 1 }],
       "budget with a namespace": ["budgets", { scope: "queue", target: "mail", namespace: name, daily_usd: 1 }],
-      subscription: ["subscriptions", { url: "http://127.0.0.1:9/", queues: [queue] }],
       "live events": ["live", { watch: { events: { queues: [queue] } } }],
       search: ["jobs/search", { queue }],
     };

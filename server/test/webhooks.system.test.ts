@@ -323,7 +323,6 @@ describe("where deliveries may go", () => {
       const job = { queue: "q", callback_url: url };
       for (const [path, body] of [
         ["webhooks", { url }],
-        ["subscriptions", { url }],
         ["enqueue", job],
         ["enqueue/batch", { jobs: [job] }],
         ["schedules", { name: "s", cron: "@daily", job }],

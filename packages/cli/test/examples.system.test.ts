@@ -84,7 +84,6 @@ const fixtures: Record<string, () => Promise<string>> = {
   "v1:0123456789abcdef": async () => create(`error list --queue ${await createQueue()}`),
   apol_18a3f7c2e41b9a000000000c41: () => create("approval-policy set policy --queue unused"),
   wh_18a3f7c2e41b9a000000000c41: () => create(`webhook set ${nowhere} --queue unused`),
-  "3f2b8c1e-7a54-4d09-9b6e-52c0a1d4e8f7": () => create(`subscription create ${nowhere} --queue unused`),
   nightly: () => create(`schedule set ${unique("nightly")} @daily reports.build`),
   reports: () => create(`schedule declare reports '{"schedules": []}'`),
   tenant: () => create(`limit set ${unique("tenant")} --queues summarize --concurrency 5`),

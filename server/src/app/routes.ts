@@ -2,7 +2,7 @@
 
 import type { DescMethod, DescService } from "@bufbuild/protobuf";
 import { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
-import { SubscriptionService as CodeqSubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
+import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
 import { services as corvoServices } from "@corvo/gen/corvo/services.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
 import { AgentService } from "@corvo/gen/corvo/v1/agent_pb.js";
@@ -23,7 +23,6 @@ import { ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
 import { StatsService } from "@corvo/gen/corvo/v1/stats_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
-import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
 import { UndeleteService } from "@corvo/gen/corvo/v1/undelete_pb.js";
 import { WebhookService } from "@corvo/gen/corvo/v1/webhook_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -59,7 +58,6 @@ import { scheduleService } from "../api/services/schedule.js";
 import { searchService } from "../api/services/search.js";
 import { statsService } from "../api/services/stats.js";
 import { stepService } from "../api/services/step.js";
-import { subscriptionService } from "../api/services/subscription.js";
 import { undeleteService } from "../api/services/undelete.js";
 import { webhookService } from "../api/services/webhook.js";
 import { workerMethods } from "../api/services/worker.js";
@@ -68,7 +66,7 @@ import { shortFields } from "../codeq/short-fields.js";
 import { producerStream } from "../codeq/streams/producer.js";
 import { TenantStreams } from "../codeq/streams/tenant-streams.js";
 import { workerStream } from "../codeq/streams/worker.js";
-import { subscriptionService as codeqSubscriptionService } from "../codeq/subscriptions.js";
+import { subscriptionService } from "../codeq/subscriptions.js";
 import { taskRoutes } from "../codeq/tasks.js";
 import type { RpcDeps } from "../rpc/deps.js";
 import { deriveMethod } from "../rpc/derived-methods.js";
@@ -158,7 +156,6 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
     [SearchService, searchService(services)],
     [StatsService, statsService(services)],
     [StepService, stepService(rpc)],
-    [SubscriptionService, subscriptionService(rpc)],
     [UndeleteService, undeleteService(services)],
     [WebhookService, webhookService(services)],
   ]);
@@ -174,7 +171,7 @@ function shardRoutes(shard: ShardWiring, ofServer: ServerServices, traces: Traci
   return [
     ...corvoServices.flatMap((service) => service.methods).map(route),
     ...traced(taskRoutes(codeq)),
-    ...serviceRoutes(clock, CodeqSubscriptionService, codeqSubscriptionService(codeq), ofCodeq),
+    ...serviceRoutes(clock, SubscriptionService, subscriptionService(codeq), ofCodeq),
     ...serviceRoutes(clock, OperationService, operationService(codeq), ofCodeq),
   ];
 }

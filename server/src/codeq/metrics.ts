@@ -164,8 +164,7 @@ export class CodeqMetrics {
   private readSubscriptions(engine: Reads): Map<string, number> {
     const ofAll = new Map<string, number>();
     for (const { text, namespace } of engine.allDocuments(subscriptionPrefix)) {
-      const { api, queues: commands } = subscriptionIn({ text });
-      if (api !== "codeq") continue;
+      const { queues: commands } = subscriptionIn({ text });
       const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
       if (commands.length === 0) ofAll.set(prefix, (ofAll.get(prefix) ?? 0) + 1);
       for (const one of commands) this.subscriptions.inc({ command: this.labelOf(one) });

@@ -34,7 +34,6 @@ export const subscriptionService = (deps: CodeqDeps): ServiceImpl<typeof Subscri
     if (isLong(groupId)) throw invalidRequest(`groupId is longer than ${limits.queueNameBytesMax} bytes`);
     const commands = commandsFor(call, eventTypes);
     const spec: SubscriptionSpec = {
-      api: "codeq",
       url: callbackUrl,
       queues: commands.map(queueOf),
       commands,
@@ -44,13 +43,12 @@ export const subscriptionService = (deps: CodeqDeps): ServiceImpl<typeof Subscri
         minIntervalSeconds > 0 ? minIntervalSeconds : deps.options.codeq.subscriptionMinIntervalSeconds,
         intervalSecondsMax,
       ),
-      secret: "",
     };
-    const { id, expiresMs } = await addSubscription(deps, call, spec, { ttlSeconds });
+    const { id, expiresMs } = await addSubscription(deps, call, spec, ttlSeconds);
     return { subscriptionId: id, expiresAt: wholeSeconds(expiresMs) };
   },
   async renewSubscription({ id, ttlSeconds }, context) {
-    const expiresMs = await renewSubscription(deps, callOf(context), id, { ttlSeconds });
+    const expiresMs = await renewSubscription(deps, callOf(context), id, ttlSeconds);
     if (expiresMs === undefined) throw rejected("NOT_FOUND", "not-found");
     return { subscriptionId: id, expiresAt: wholeSeconds(expiresMs) };
   },

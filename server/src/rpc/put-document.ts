@@ -7,7 +7,6 @@ import { isRefusal, toMessage, Verb } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { toRpcError } from "../util/messages.js";
 import { submitChecked } from "./changes.js";
-import { dryRun } from "./commands.js";
 import { callerOf } from "./context.js";
 import type { RpcDeps } from "./deps.js";
 
@@ -19,17 +18,10 @@ export interface DocumentToPut {
   expiresMs?: number;
   /** If this is set, the write succeeds only if the document has this revision. 0 means that it must not exist yet. */
   replaces?: number;
-  /**
-   * The namespace in which to store the document. An empty string means the `default` namespace. If this field is
-   * omitted, the caller's namespace is used.
-   */
-  namespace?: string;
-  /** If this is true, the write is validated but not executed. */
-  validateOnly?: boolean;
 }
 
 /**
- * Stores a document (a small named text value in the replicated state), by default in the caller's namespace. Resolves
+ * Stores a document (a small named text value in the replicated state) in the caller's namespace. Resolves
  * when the write has been committed to the Raft log and applied.
  */
 export async function putDocument(deps: RpcDeps, call: Call, document: DocumentToPut): Promise<void> {
@@ -43,10 +35,6 @@ export async function putDocument(deps: RpcDeps, call: Call, document: DocumentT
   });
   const body = toBinary(PutDocumentCommandSchema, put);
   const command = { ...callerOf(call), verb: Verb.PUT_DOCUMENT, requestHash: undefined, body };
-  // An explicit namespace overrides the caller's. The caller's flags must be cleared too, because with the
-  // `allNamespaces` flag the document would be stored in the `default` namespace.
-  if (document.namespace !== undefined) Object.assign(command, { flags: 0, namespace: document.namespace });
-  if (document.validateOnly) return void (await dryRun(deps, call, command));
   const response = await submitChecked(deps, call, command);
   if (isRefusal(response)) throw toRpcError(response);
 }

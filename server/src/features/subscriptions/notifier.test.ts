@@ -6,7 +6,7 @@ import { ReadyNotifier } from "./notifier.js";
 import { subscriptionPrefix } from "./store.js";
 
 test("other work runs while thousands of subscribers learn of thousands of queues", async () => {
-  const text = JSON.stringify({ api: "codeq", url: "http://x", queues: [], mode: "fanout", minIntervalSeconds: 5 });
+  const text = JSON.stringify({ url: "http://x", queues: [], mode: "fanout", minIntervalSeconds: 5 });
   const subscriptions = Array.from({ length: 2000 }, (_, i) => ({
     name: `${subscriptionPrefix}${i}`,
     text,
@@ -48,7 +48,7 @@ function notifierOf(subscriptions: object[]) {
 }
 
 function subscriptionTo(commands: string[]): object {
-  const subscription = { api: "codeq", url: "http://x", queues: commands, mode: "fanout", minIntervalSeconds: 0.01 };
+  const subscription = { url: "http://x", queues: commands, commands, mode: "fanout", minIntervalSeconds: 0.01 };
   return { name: subscriptionPrefix + commands.join(), text: JSON.stringify(subscription), namespace: 0 };
 }
 

@@ -1,13 +1,13 @@
 // Notifies subscribers over HTTP when an empty queue gets a job, so that workers can sleep instead of polling.
 
-import { SubscriptionService } from "@corvo/gen/corvo/v1/subscription_pb.js";
+import { SubscriptionService } from "@corvo/gen/codeq/v1/subscription_pb.js";
 import { ConditionWaits } from "@corvo/protocol";
 import { accessOf, restExtensions, SharedLimit, Turn } from "@corvo/transport";
 import { mayKnowQueue } from "../../auth/names.js";
 import { defaultNamespace, Principal } from "../../auth/principal.js";
 import type { RpcDeps } from "../../rpc/deps.js";
 import type { WebhookSender } from "../webhooks/sender.js";
-import { codeqNotification, corvoNotification } from "./notification.js";
+import { codeqNotification } from "./notification.js";
 import { queuesOf, type Subscription, subscriptionIn, subscriptionPrefix, tenantPrefix } from "./store.js";
 
 export interface NotifierDeps extends Pick<RpcDeps, "replica" | "options" | "clock" | "nowMs" | "guard"> {
@@ -16,7 +16,7 @@ export interface NotifierDeps extends Pick<RpcDeps, "replica" | "options" | "clo
   readonly codeqMetrics: { countNotification(kind: "queue_ready", eventType: string, isDelivered: boolean): void };
 }
 
-interface Subscriber extends Omit<Subscription, "createdBy" | "renewedBy"> {
+interface Subscriber extends Subscription {
   id: string;
 }
 
@@ -25,7 +25,7 @@ interface Subscriber extends Omit<Subscription, "createdBy" | "renewedBy"> {
  * reloads them again.
  */
 const reloadPauseFactor = 20;
-const subscribeAccess = accessOf(SubscriptionService.method.createSubscription, restExtensions);
+const subscribeAccess = accessOf(SubscriptionService.method.subscribe, restExtensions);
 
 /**
  * Notifies subscribers when a queue gets jobs, at most once per subscriber's minimum interval. Only the leader sends
@@ -175,11 +175,9 @@ export class ReadyNotifier {
       const prefix = namespace === 0 ? "" : `${engine.namespaceName(namespace)}::`;
       // The fields are copied one by one so that all subscriber objects have the same hidden class in V8. This keeps
       // them fast to read, which happens for every queue.
-      const { api, url, queues, commands, mode, groupId, minIntervalSeconds, secret, keyHash } = subscriptionIn({
-        text,
-      });
+      const { url, queues, commands, mode, groupId, minIntervalSeconds, keyHash } = subscriptionIn({ text });
       const id = name.slice(subscriptionPrefix.length);
-      const subscriber = { id, api, url, queues, commands, mode, groupId, minIntervalSeconds, secret, keyHash };
+      const subscriber = { id, url, queues, commands, mode, groupId, minIntervalSeconds, keyHash };
       this.byId.set(id, subscriber);
       if (queues.length === 0) put(this.ofTenant, prefix, subscriber);
       for (const queue of queuesOf(subscriber)) put(this.ofQueue, prefix + queue, subscriber);
@@ -257,22 +255,19 @@ export class ReadyNotifier {
     const depth = this.depthOf(queue);
     const { codeq, codeqMetrics, options } = this.deps;
     const tenant = tenantPrefix(queue);
-    const isOfCodeq = one.api === "codeq";
-    if (depth === 0 || (isOfCodeq && codeq.buckets.webhook.waitMs(one.url, "queue_ready") > 0)) return;
+    if (depth === 0 || codeq.buckets.webhook.waitMs(one.url, "queue_ready") > 0) return;
     if (!this.inFlight.add([tenant], 1)) return;
     const nowMs = this.deps.nowMs();
     this.notifiedMs.set(one.id, nowMs);
     const own = queue.slice(tenant.length);
-    const eventType = one.commands?.[one.queues.indexOf(own)] ?? own;
-    const { headers, body } = isOfCodeq
-      ? codeqNotification(options.codeq.webhookHmacSecret, eventType, depth, nowMs)
-      : corvoNotification(one, own, depth, nowMs);
+    const eventType = one.commands[one.queues.indexOf(own)] ?? own;
+    const { headers, body } = codeqNotification(options.codeq.webhookHmacSecret, eventType, depth, nowMs);
     this.sending++;
     const { error } = await this.client.post(one.url, headers, body);
     this.sending--;
     this.waits.check();
     this.inFlight.add([tenant], -1);
-    if (isOfCodeq) codeqMetrics.countNotification("queue_ready", eventType, error === "");
+    codeqMetrics.countNotification("queue_ready", eventType, error === "");
   }
 }
 

@@ -1,5 +1,5 @@
-// Creates, renews and deletes subscriptions, through which workers ask to be notified of new jobs. Each subscription is
-// a JSON document in the replicated state, and expires unless it is renewed.
+// Creates and renews the subscriptions through which codeQ workers ask to be notified of new jobs. Each subscription
+// is a JSON document in the replicated state, and expires unless it is renewed.
 
 import { randomUUID } from "node:crypto";
 import type { DocumentRecord } from "@corvo/engine";
@@ -14,60 +14,35 @@ export const subscriptionPrefix = "subscription/";
 
 /** Describes where and how a worker wants to be notified of new jobs. */
 export interface SubscriptionSpec {
-  /** The API through which the subscription was created, which decides the format of its notifications. */
-  api: "corvo" | "codeq";
   url: string;
   /** The queues to watch. An empty list means all queues of the namespace. */
   queues: string[];
   /**
-   * For a codeQ subscription, the command (codeQ's term for a task type) for each item of `queues`, spelled exactly as
-   * the worker sent it. The worker's token only lets it claim tasks with that spelling.
+   * The command (codeQ's term for a task type) for each item of `queues`, spelled exactly as the worker sent it. The
+   * worker's token only lets it claim tasks with that spelling.
    */
-  commands?: string[];
+  commands: string[];
   mode: "fanout" | "group" | "hash";
   groupId: string;
   minIntervalSeconds: number;
-  /**
-   * The secret that signs the notifications, or an empty string. codeQ subscriptions use the secret in codeQ's settings
-   * instead.
-   */
-  secret: string;
-}
-
-interface Author {
-  name: string;
-  credential: string;
 }
 
 export interface Subscription extends SubscriptionSpec {
-  createdBy: Author;
-  renewedBy?: Author;
   /** The hash of the API key that created or last renewed the subscription. It is undefined for other credentials. */
   keyHash?: string;
 }
 
-interface Lifetime {
-  /** How long the subscription lasts. A value of 0 or less selects the default. */
-  ttlSeconds: number;
-  validateOnly?: boolean;
-}
-
+/** How long a subscription lasts if its worker asks for 0 seconds or less. */
 const ttlSecondsDefault = 300;
 const ttlSecondsMax = 31 * 86_400;
-const authorLengthMax = 255;
 
 /** Adds a subscription to the caller's namespace. */
-export async function addSubscription(
-  deps: RpcDeps,
-  call: Call,
-  spec: SubscriptionSpec,
-  { ttlSeconds, validateOnly }: Lifetime,
-) {
+export async function addSubscription(deps: RpcDeps, call: Call, spec: SubscriptionSpec, ttlSeconds: number) {
   const who = principalOf(call);
   const id = randomUUID();
-  const text = JSON.stringify({ ...spec, createdBy: authorOf(who), keyHash: keyHashOf(who) } satisfies Subscription);
+  const text = JSON.stringify({ ...spec, keyHash: keyHashOf(who) } satisfies Subscription);
   const expiresMs = expiryOf(deps.nowMs(), ttlSeconds, who);
-  await putDocument(deps, call, { name: subscriptionPrefix + id, text, expiresMs, validateOnly });
+  await putDocument(deps, call, { name: subscriptionPrefix + id, text, expiresMs });
   return { id, expiresMs };
 }
 
@@ -79,33 +54,23 @@ export async function renewSubscription(
   deps: RpcDeps,
   call: Call,
   id: string,
-  { ttlSeconds, validateOnly }: Lifetime,
+  ttlSeconds: number,
 ): Promise<number | undefined> {
   const who = principalOf(call);
   const name = subscriptionPrefix + id;
   const found = readsOf(deps, call).document(name);
   if (found === undefined) return undefined;
-  const text = JSON.stringify({ ...subscriptionIn(found), renewedBy: authorOf(who), keyHash: keyHashOf(who) });
+  const text = JSON.stringify({ ...subscriptionIn(found), keyHash: keyHashOf(who) });
   const expiresMs = expiryOf(deps.nowMs(), ttlSeconds, who);
   try {
     // `replaces` makes the write fail if the subscription has changed since it was read. A renewal therefore cannot
-    // bring back a subscription that was just deleted.
-    await putDocument(deps, call, { name, text, expiresMs, replaces: found.revision, validateOnly });
+    // bring back a subscription that has just expired.
+    await putDocument(deps, call, { name, text, expiresMs, replaces: found.revision });
     return expiresMs;
   } catch (cause) {
     if (!(cause instanceof RpcError && cause.reason === "WRONG_STATE")) throw cause;
     return readsOf(deps, call).document(name)?.expiresMs;
   }
-}
-
-/** Deletes a subscription. Returns false if the caller cannot see one with this ID. */
-export async function deleteSubscription(deps: RpcDeps, call: Call, id: string, validateOnly: boolean) {
-  const name = subscriptionPrefix + id;
-  const [found] = readsOf(deps, call).documents(name, "", 1);
-  if (found?.name !== name) return false;
-  const namespace = found.namespace === 0 ? "" : deps.replica.engine.namespaceName(found.namespace);
-  await putDocument(deps, call, { name, text: "", namespace, validateOnly });
-  return true;
 }
 
 export function subscriptionIn({ text }: Pick<DocumentRecord, "text">): Subscription {
@@ -133,10 +98,6 @@ function expiryOf(nowMs: number, ttlSeconds: number, who: Principal | undefined)
   const validMs = Math.min(who?.identity.expiresAtMs || Infinity, who?.session?.expiresAtMs ?? Infinity);
   const wantedMs = after(Math.min(ttlSeconds > 0 ? ttlSeconds : ttlSecondsDefault, ttlSecondsMax));
   return Math.min(wantedMs, Math.max(Math.floor(validMs / 1000) * 1000, after(ttlSecondsDefault)));
-}
-
-function authorOf(who: Principal | undefined): Author {
-  return { name: (who?.name ?? "").slice(0, authorLengthMax), credential: who?.credentialKind ?? "none" };
 }
 
 function keyHashOf(who: Principal | undefined): string | undefined {

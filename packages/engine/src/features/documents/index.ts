@@ -5,7 +5,6 @@ import { quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { defineFeature, internalCommand, onTimer, perEngine } from "../../core/feature.js";
 import { memoryRefusal } from "../../core/memory.js";
 import { quotaExceeded } from "../../core/quotas.js";
-import { visibleRows } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
 import { encodeUtf8, textOf } from "../../core/tables/bytes.js";
@@ -45,14 +44,6 @@ export const documents = defineFeature({
       const document = table.find(s, namespace, name);
       return document && readDocumentRow(document);
     },
-    /** Returns the tenant's first `max` documents whose names start with `prefix` and come after `after`, by name. */
-    documents: (s, tenant, prefix: string, after: string, max: number): DocumentRecord[] =>
-      visibleRows(s, table, tenant)
-        .map((row) => ({ row, name: row.key }))
-        .filter(({ name }) => name.startsWith(prefix) && name > after)
-        .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0))
-        .slice(0, max)
-        .map(({ row }) => readDocumentRow(row)),
     /** Returns the documents of all namespaces whose names start with `prefix`, oldest first. */
     allDocuments: (s, _tenant, prefix: string): DocumentRecord[] =>
       [...table.rows(s)].filter(({ key }) => key.startsWith(prefix)).map(readDocumentRow),
