@@ -33,8 +33,6 @@ type stepRecords struct {
 
 // keyParts is what the server contributes to the keys of a job's steps.
 type keyParts struct {
-	// prefix replaces the job's ID and iteration if the job was imported.
-	prefix string
 	// generations has the steps whose generation is not 0.
 	generations map[string]uint32
 }

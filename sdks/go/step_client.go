@@ -120,13 +120,13 @@ func listSteps(
 			restarted = true
 		}
 		if page.Restarted || cursor == "" {
-			keys = keyParts{page.KeyPrefix, page.Generations}
+			keys = keyParts{page.Generations}
 		}
 		for _, record := range page.Steps {
 			records[record.Name] = record
 		}
 		if cursor = page.Cursor; !page.HasMore {
-			page.KeyPrefix, page.Generations = keys.prefix, keys.generations
+			page.Generations = keys.generations
 			page.Restarted, page.Steps = restarted, slices.SortedFunc(maps.Values(records), func(a, b *corvov1.StepRecord) int {
 				return cmp.Compare(a.CreatedVersion, b.CreatedVersion)
 			})

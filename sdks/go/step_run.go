@@ -129,10 +129,7 @@ func (e *execution) stepKey(name string) string {
 	if d.Agent != nil {
 		iteration = max(1, d.Agent.Iteration)
 	}
-	prefix := e.keys.prefix
-	if prefix == "" {
-		prefix = fmt.Sprintf("%s/%d", d.ID, iteration)
-	}
+	prefix := fmt.Sprintf("%s/%d", d.ID, iteration)
 	if generation := e.keys.generations[name]; generation > 0 {
 		return fmt.Sprintf("%s.%d/%s", prefix, generation, name)
 	}

@@ -225,8 +225,8 @@ func (e *execution) listChanges() *Error {
 	if changes.Restarted {
 		e.records.clear()
 	}
-	if changes.KeyPrefix != "" || changes.Generations != nil {
-		e.records.keys = keyParts{changes.KeyPrefix, changes.Generations}
+	if changes.Generations != nil {
+		e.records.keys = keyParts{changes.Generations}
 		e.records.bytes += 300 * len(changes.Generations)
 	}
 	e.apply(changes.Steps, changes.Cursor)

@@ -79,7 +79,6 @@ async function useEveryOption(client: CorvoClient): Promise<void> {
     },
     ...{ parentId: "p", dependsOn: ["d"], ignoreMissingDependencies: true, batchId: "b" },
     chain: { then, onFailure: later, onExit: later },
-    ending: { state: "dead", result: 1, error: "e", attempts: 1 },
   };
   const tokens = { inputTokens: 1, outputTokens: 1, cacheCreationTokens: 1, cacheReadTokens: 1 };
   const usage = { ...tokens, model: "m", provider: "p", costUsd: 1 };

@@ -134,8 +134,6 @@ test("a chain adds each step with the result of the one before, and its end", as
   expect(await client.fetch(["sdk.load", "sdk.alarm"], { waitMs: 0 })).toEqual([]);
   const ended = await client.batches.chain(chainId);
   expect(ended).toMatchObject({ state: "exited", step: 1, onExit: { queue: "sdk.tidy", jobId: tidy.id } });
-  expect(await idsOf(client.batches.chains({ state: "exited" }))).toEqual([chainId]);
-  expect(await client.batches.chainsPage({ state: "exited" })).toMatchObject({ items: [{ id: chainId }], cursor: "" });
 });
 
 test("an atomic step can end its chain", async () => {

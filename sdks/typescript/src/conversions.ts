@@ -159,6 +159,3 @@ export function defined<T extends object>(all: T): T {
 export function mapValues<From, To>(map: Record<string, From>, convert: (value: From) => To): Record<string, To> {
   return Object.fromEntries(Object.entries(map).map(([key, value]) => [key, convert(value)]));
 }
-
-/** The value of an empty `bytes` field. It is shared, because allocating it for every job would be slow. */
-export const noBytes = new Uint8Array(0);

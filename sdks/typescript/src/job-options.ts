@@ -7,7 +7,6 @@ import {
   type Chain,
   ChainSchema,
   type EnqueueRequest,
-  JobEndingSchema,
   type JobOptions,
   JobOptionsSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -63,8 +62,6 @@ export interface EnqueueOptions {
   callbackUrl?: string;
   /** Records you as the job's creator. The server accepts only your own `callerId`. Default: none. */
   creator?: string;
-  /** Imports a job that another system has already processed. It is stored with this outcome, and never runs. */
-  ending?: { state: "completed" | "dead" | "cancelled"; result?: unknown; error?: string; attempts?: number };
   /** How many times the job is tried, including the first attempt, before it is dead. At most 1,000,000. Default: 3. */
   maxAttempts?: number;
   /**
@@ -187,9 +184,6 @@ const optionFields = {
   idempotencyKey: option("idempotencyKey", checkedKey),
   callbackUrl: option("callbackUrl", checkedText),
   creator: option("creator", checkedText),
-  ending: option("ending", encodeEnding, ({ state, resultJson, error, attempts }) =>
-    defined({ state, result: parseJson(resultJson), error: error || undefined, attempts: attempts || undefined }),
-  ),
   maxAttempts: option("maxRetries", attemptCount, (count) => count),
   backoff: option(
     "retryBackoff",
@@ -291,7 +285,6 @@ const unmergeable = [
   "scheduledAt",
   "callbackUrl",
   "creator",
-  "ending",
 ] as const;
 
 /** The server checks this too, but a job in an outbox would reach it only after the transaction has committed. */
@@ -384,11 +377,6 @@ function encodeAgent(limits: AgentLimits) {
   const { maxIterations, maxCostUsd, iterationTimeoutMs } = limits;
   const iterationTimeout = iterationTimeoutMs === undefined ? "" : `${Math.ceil(iterationTimeoutMs)}ms`;
   return create(AgentConfigSchema, { maxIterations, maxCostUsd, iterationTimeout });
-}
-
-function encodeEnding(ending: NonNullable<EnqueueOptions["ending"]>) {
-  checkOptions("ending", ending, { state: true, result: true, error: true, attempts: true });
-  return create(JobEndingSchema, { ...ending, resultJson: jsonText(ending.result, "result") });
 }
 
 /** The server reads 0 as no limit, which is the opposite of what a caller would mean by it. */

@@ -55,7 +55,6 @@ const enqueueStatus: Partial<Record<EnqueueOutcome, Enqueued["status"]>> = {
   [EnqueueOutcome.SCHEDULED]: "scheduled",
   [EnqueueOutcome.DUPLICATE]: "duplicate",
   [EnqueueOutcome.MERGED]: "merged",
-  [EnqueueOutcome.ENDED]: "ended",
 };
 
 /** Returns a random request ID. Its prefix tells the server that every retry has exactly the same bytes. */

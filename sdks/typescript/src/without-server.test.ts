@@ -78,7 +78,6 @@ test("recorder: has the options as they were given, and no others", async () => 
     creator: "caller_1",
     flow: { group: "g", limits: { a: { key: "k", cost: 2 }, b: {} }, sequence: { key: "s", holdOnFailure: true } },
     timeLimitMs: 12,
-    ending: { state: "dead", error: "no" },
     agent: { maxIterations: 9, maxCostUsd: 0.5, iterationTimeoutMs: 10 },
     chain: { then, onFailure: { job: "failed" }, onExit: { job: "ended" } },
   };

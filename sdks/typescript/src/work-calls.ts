@@ -470,8 +470,6 @@ function enqueuedOf({ jobIds, outcomes }: { jobIds: string[]; outcomes: EnqueueO
  * the whole frame. The other exceptions may be large, or have values that only the general encoder checks.
  */
 function canShareFrame(request: EnqueueRequest): boolean {
-  const { requestId, dependsOn, chain, agent, ending } = request;
-  return (
-    requestId === "" && dependsOn.length === 0 && !chain && !agent && !ending && textLengthOf(request) <= 256 * 1024
-  );
+  const { requestId, dependsOn, chain, agent } = request;
+  return requestId === "" && dependsOn.length === 0 && !chain && !agent && textLengthOf(request) <= 256 * 1024;
 }
