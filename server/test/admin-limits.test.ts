@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeAll, expect, it, vi } from "vitest";
 import type { BackupDeps } from "../src/backup/deps.js";
 import { exportJobs } from "../src/backup/export-jobs.js";
 import { importJobs } from "../src/backup/import-jobs.js";
-import { ImportPlan } from "../src/backup/import-plan.js";
+import { FileJob } from "../src/backup/import-plan.js";
 import { IncomingBackup } from "../src/backup/restore.js";
 import type { Caller } from "../src/rpc/admin-caller.js";
 import { serve, type TestServer } from "./harness.js";
@@ -45,7 +45,13 @@ const rpc = () =>
 const callerAt = (peer: string) => ({ principal: undefined, peer, header: () => undefined, aborted: false });
 const file = (job: string, count: number): Buffer => Buffer.from(`{"jobs":[${Array(count).fill(job).join(",")}]}`);
 const dryRun = (bytes: Buffer, caller: Caller, on = deps) =>
-  importJobs(on, bytes, { namespace: "", validateOnly: true, state: ["pending"] }, caller, () => {});
+  importJobs(
+    on,
+    bytes,
+    { namespace: "", validateOnly: true, state: ["pending"], skipWorkflows: false },
+    caller,
+    () => {},
+  );
 async function* messages<T>(...all: T[]): AsyncGenerator<T> {
   yield* all;
 }
@@ -56,11 +62,11 @@ it("an import ends at its next pause when its caller has left", async () => {
     return end.call(Object.assign(this, { sinceMs: Number.NEGATIVE_INFINITY }));
   });
   const caller = callerAt("10.0.0.1");
-  const read = vi.spyOn(ImportPlan.prototype, "outcome").mockImplementation(() => {
+  const read = vi.spyOn(FileJob.prototype, "sequence").mockImplementation(async () => {
     caller.aborted = true;
-    return "skipped";
+    return undefined;
   });
-  await expect(dryRun(file("{}", 100), caller)).rejects.toThrow("cancelled");
+  await expect(dryRun(file('{"queue":"q"}', 100), caller)).rejects.toThrow("cancelled");
   expect(read).toHaveBeenCalledTimes(1);
 });
 
@@ -83,12 +89,13 @@ it("one caller gets only a share of the imports, and gets it back", async () => 
   }
 });
 
-it.each(['"parent_id":"x"', '"chain_config":{"depends_on":["x"]}'])("the memory for %s is counted", async (member) => {
+it.each(['"flow":{"sequence":{"key":"k"}}', '"state":"completed"'])("the memory for %s is counted", async (member) => {
   const plans = new Budget(100_000);
   const small = { ...deps, admin: { ...deps.admin, plans } };
   const some = (count: number) => dryRun(file(`{"queue":"a",${member}}`, count), callerAt("10.0.0.1"), small);
-  await expect(some(300)).rejects.toMatchObject({ code: "resource_exhausted" });
-  expect(await some(10)).toMatchObject({ restoredJobs: 10 });
+  await expect(some(2000)).rejects.toMatchObject({ code: "resource_exhausted" });
+  const { restoredJobs, skippedJobs } = await some(10);
+  expect(restoredJobs + skippedJobs).toBe(10);
   expect(plans.used).toBe(0);
 });
 
@@ -109,6 +116,7 @@ it.each([
   ["namespace=acme", "namespace"],
   ["cluster_id=", "cluster_id"],
   ["state=dead", "state"],
+  ["skip_workflows=true", "skip_workflows"],
   ["format=json", "format"],
   ["format=tar", "format"],
 ])("an archive with %s is refused", async (query, field) => {
@@ -120,6 +128,7 @@ it("nothing else that a caller says about a restore or a backup is ignored", asy
   const jobs = { jobs: [{ queue: "a" }] };
   const acme = { "x-corvo-namespace": "acme" };
   expect((await rest.post("admin/restore?state=dead", whole)).json.field).toBe("state");
+  expect((await rest.post("admin/restore?skip_workflows=1", jobs)).json.field).toBe("skip_workflows");
   expect((await rest.post("admin/restore?cluster_id=1", jobs)).json.field).toBe("cluster_id");
   expect((await rest.post("admin/restore?format=archive", jobs)).json.field).toBe("format");
   expect((await rest.post("admin/restore?validate_only", archive)).status).toBe(200);

@@ -35,7 +35,7 @@ const jobsIn = async (rest: Rest, queue: string) =>
 const fates: Record<keyof JobRecord, "same" | "related" | "history"> = {
   values: "history",
   unreadable: "history",
-  lineage: "related",
+  lineage: "history",
   ...{ stepCount: "same", parentStep: "same", suspended: "same", cancelling: "history" },
   ...{ queue: "same", state: "same", payload: "same", priority: "same", tags: "same", checkpoint: "same" },
   ...{ maxRetries: "same", retryBackoff: "same", retryBaseDelayMs: "same", retryMaxDelayMs: "same", agent: "same" },
@@ -112,21 +112,30 @@ it.each([unfinished, ""])("a chain goes on where it was, and each step runs once
   ]);
 });
 
-it("dependencies and parents get their new IDs, in any order", async () => {
+it("a job is imported without its dependencies once they are met, and not before", async () => {
   const { source, target } = await servers();
   const [done, deleted] = [await source.add("done"), await source.add("deleted")];
-  const first = await source.add("first");
-  const second = await source.add("second", { depends_on: [done, deleted, first], parent_id: first });
-  await source.add("third", { depends_on: [second] });
-  for (const queue of ["done", "deleted"]) await complete(source, queue);
+  const waiting = await source.add("waiting", { depends_on: [done, deleted] });
+  await complete(source, "deleted");
   await source.delete(`jobs/${deleted}`);
-  const { json } = await exported(source);
-  json.jobs.reverse();
-  const answer = await target.post(`admin/restore${unfinished}`, json);
-  expect(answer.json).toEqual({ status: "ok", restored_jobs: 3, skipped_jobs: 1, namespace: "default" });
-  const [{ id }] = await jobsIn(target, "first");
-  expect(await jobsIn(target, "second")).toMatchObject([{ parent_id: id, unmet_dependencies: [id] }]);
-  for (const queue of ["first", "second", "third"]) await complete(target, queue);
+  const restore = async () => (await target.post(`admin/restore${unfinished}`, (await exported(source)).text)).json;
+  expect((await restore()).error).toContain(`("${waiting}") has an unmet dependency`);
+  await complete(source, "done");
+  expect(await restore()).toEqual({ status: "ok", restored_jobs: 1, skipped_jobs: 1, namespace: "default" });
+  await complete(target, "waiting");
+});
+
+it("in a file of Corvo 0.3, a dependency is met if it has completed or the job has started", async () => {
+  const { target } = await servers();
+  const jobs = [
+    { chain_config: { depends_on: ["done"] } },
+    { chain_config: { depends_on: ["gone"] }, started_at: "2026-01-01T00:00:00Z" },
+    { chain_config: { depends_on: ["done", "gone"] } },
+    { id: "done", state: "completed" },
+  ].map((job) => ({ queue: "q", ...job }));
+  expect((await target.post("admin/restore", { jobs })).json.field).toBe("jobs[2]");
+  const { json } = await target.post("admin/restore?skip_workflows=true", { jobs });
+  expect(json).toMatchObject({ restored_jobs: 3, skipped_workflow_jobs: 1 });
 });
 
 it("an early step of a finished chain that runs again adds no step after an import", async () => {
@@ -167,20 +176,17 @@ it("an import that stops halfway says that a second one would repeat jobs", asyn
 
 it("the answer says what is not imported as it was, and which job is wrong", async () => {
   const { rest, stop } = await serve();
-  const [a, b, gone] = [1, 2, 3].map((n) => `job_${"0".repeat(25)}${n}`);
   const jobs = [
     { expire_at: "2001-01-01T00:00:00Z" },
     { state: "held", attempt: 1, batch_id: "batch_1", agent: { iteration: 2 } },
-    { parent_id: gone, chain_config: { depends_on: [gone, "no ID"], steps: [{ queue: "q" }] } },
+    { parent_id: `job_${"0".repeat(25)}1`, chain_config: { steps: [{ queue: "q" }] } },
     { chain_id: "c", chain_step: -1, chain_config: { steps: [{ queue: "q" }] } },
-    { id: a, parent_id: b },
-    { id: b, parent_id: a },
   ].map((job) => ({ queue: "q", ...job }));
   const { json } = await rest.post("admin/restore", {
     jobs,
     queues: [{ paused: false }, { name: "q", max_concurrency: 2 }],
   });
-  expect(json.restored_jobs).toBe(5);
+  expect(json.restored_jobs).toBe(3);
   expect(json.warnings).toEqual(
     [
       "jobs[0]: skipped because the job has expired",
@@ -188,18 +194,15 @@ it("the answer says what is not imported as it was, and which job is wrong", asy
       "jobs[1]: earlier attempts",
       "jobs[1]: imported without its batch",
       "jobs[1]: the agent's iteration count",
-      "jobs[2]: the parent job was not imported",
-      "jobs[2]: depends on a job that was not imported",
-      "jobs[2]: a dependency was dropped",
+      "jobs[2]: parent_id still has the parent's old ID",
       "jobs[2]: has no chain_step",
       "jobs[3]: imported without its chain",
-      "jobs[5]: the parent job can only be imported after this job",
       "queues[1]: has a concurrency limit or a rate limit",
     ].map((start) => expect.stringContaining(start)),
   );
   for (const [wrong, field] of [
-    [{ payload: nested(130) }, "jobs[6].payload"],
-    [{ unique_key: "k".repeat(256) }, "jobs[6].unique_key"],
+    [{ payload: nested(130) }, "jobs[4].payload"],
+    [{ unique_key: "k".repeat(256) }, "jobs[4].unique_key"],
   ] as const)
     expect((await rest.post("admin/restore", { jobs: [...jobs, { queue: "q", ...wrong }] })).json.field).toBe(field);
   await stop();
@@ -229,9 +232,9 @@ it("each imported job counts for the rate limit, for which the import waits", as
 
 it("an export has the dead jobs that run again while it reads the archive", async () => {
   const { rest, stop } = await serve();
-  const ended = (queue: string) => ({ queue, ending: { state: "dead" } });
-  const jobs = [...Array.from({ length: 600 }, () => ended("early")), ended("live"), ended("again")];
+  const jobs = [...Array<string>(600).fill("early"), "live", "again"].map((queue) => ({ queue, max_retries: 1 }));
   const ids: string[] = (await rest.post("enqueue/batch", { jobs })).json.job_ids;
+  for (const { queue } of jobs) await rest.post(`fail/${(await rest.take(queue, 60)).job_id}`, { error: "no" });
   const reads = vi.spyOn(allReads, "readArchived");
   const { next } = ReadTurns.prototype;
   const turns = vi.spyOn(ReadTurns.prototype, "next").mockImplementation(async function (this: ReadTurns, ...given) {
@@ -309,33 +312,37 @@ it("the header chooses the namespace of an import, also if it says default", asy
   await stop();
 });
 
-it("a child that shares a cost limit with its finished parent is imported as held", async () => {
-  const { source, target } = await servers();
-  for (const [queue, options] of [
-    ["limited", { agent: { max_cost_usd: 5 } }],
-    ["free", {}],
-  ] as const) {
-    await source.add("parent", options);
-    const { job_id, fence } = await source.take("parent", 60);
-    const steps = [{ name: "tool", call: { job: { queue }, detached: true } }];
-    await source.post("steps", { updates: [{ job_id, fence, steps }] });
-    await source.post(`jobs/${job_id}/cancel`, { force: true });
-  }
-  await target.post("admin/restore", (await exported(source)).text);
-  expect(await jobsIn(target, "limited")).toMatchObject([{ state: "held" }]);
-  expect(await jobsIn(target, "free")).toMatchObject([{ state: "pending" }]);
-});
+async function writeStep(rest: Rest, step: object): Promise<string> {
+  const { job_id, fence } = await rest.take("flow", 60);
+  await rest.post("steps", { updates: [{ job_id, fence, steps: [{ name: "first", ...step }] }] });
+  return job_id;
+}
 
-it("a finished job with recorded steps is skipped, unless its step_count is removed from the file", async () => {
+/** Each of these turns the job in the queue `flow` into a workflow. The number says how many jobs belong to it. */
+const workflows: [string, number, (rest: Rest, id: string) => Promise<unknown>][] = [
+  ["a step", 1, (rest) => writeStep(rest, { run: {} })],
+  ["an unread signal", 1, (rest, job_id) => rest.post("signals", { job_id, name: "paid" })],
+  ["a step's child", 2, (rest) => writeStep(rest, { call: { job: { queue: "child" }, detached: true } })],
+  ["a finished job's step", 1, async (rest) => rest.post(`ack/${await writeStep(rest, { run: {} })}`, {})],
+  [
+    "a step's finished child",
+    2,
+    (rest) => writeStep(rest, { call: { job: { queue: "child" } } }).then(() => complete(rest, "child")),
+  ],
+];
+
+it.each(workflows)("a file with %s adds nothing, unless workflows are skipped", async (_, count, start) => {
   const { source, target } = await servers();
-  await source.add("orders");
-  const { job_id, fence } = await source.take("orders", 60);
-  await source.post("steps", { updates: [{ job_id, fence, steps: [{ name: "charge", run: {} }] }] });
-  await source.post(`ack/${job_id}`, {});
+  // The plain jobs fill more than one command, and the paused queue would be the import's first change.
+  await source.post("enqueue/batch", { jobs: Array(501).fill({ queue: "plain" }) });
+  await source.post("queues/plain/pause", {});
+  const id = await source.add("flow");
+  await start(source, id);
   const { text } = await exported(source);
-  expect((await target.post("admin/restore", text)).json).toMatchObject({
-    restored_jobs: 0,
-    warnings: [expect.stringContaining("jobs[0]: skipped because the job has steps")],
-  });
-  expect((await target.post("admin/restore", text.replaceAll('"step_count":1,', ""))).json.restored_jobs).toBe(1);
+  const { status, json } = await target.post("admin/restore", text);
+  expect([status, json.field]).toEqual([400, "jobs[501]"]);
+  expect(json.error).toMatch(new RegExp(`${id}.*has steps or signals.*corvo restore.*--skip-workflows`));
+  expect((await target.get("queues")).json).toEqual([]);
+  const skipping = await target.post("admin/restore?skip_workflows=true", text);
+  expect(skipping.json).toMatchObject({ restored_jobs: 501, skipped_workflow_jobs: count });
 });

@@ -169,21 +169,6 @@ it("lets every job of a child's chain inherit from the parent", async () => {
   expect(json.error).toContain("makes the chain too large");
 });
 
-it("counts an imported child against its imported ancestors and their budgets", async () => {
-  const [source, target] = [await inNewNamespace("source"), await inNewNamespace("target")];
-  const parent = { tags: { kind: "order" }, agent: { max_cost_usd: 3 } };
-  await commitChild(source, parent, { queue: "child", tags: { kind: "parcel" } });
-  const exported = await source.get("admin/backup?format=json");
-  expect((await target.post("admin/restore", exported.json)).json).toMatchObject({ restored_jobs: 2 });
-  await target.post("budgets", { scope: "queue", target: "parent", daily_usd: 50 });
-  await target.post("budgets", { scope: "tag", target: "kind:order", daily_usd: 50 });
-  await target.post(`ack/${(await target.take("child")).job_id}`, { usage: { cost_usd: 2 } });
-  expect((await target.get("budgets")).json).toMatchObject([{ spent_usd: 2 }, { spent_usd: 2 }]);
-  const { job_id, fence } = await target.take("parent");
-  await target.post("steps", { updates: [{ job_id, fence, steps: [{ name: "llm", reserve_usd: 2 }] }] });
-  expect((await target.job(job_id)).state).toBe("held");
-});
-
 it.each([
   ["budgets", { scope: "tag", target: "owner:x", daily_usd: 1 }],
   ["approval-policies", { name: "p", queue: "unused" }],

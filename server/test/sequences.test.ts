@@ -102,11 +102,10 @@ test("a collected payload keeps the text of its items, and grows only up to 256 
 
 test("an import keeps the order of each sequence, and neither merges nor cancels jobs", async () => {
   const [source, target] = [(await serve(withoutSearch)).rest, (await serve(withoutSearch)).rest];
-  // The order of this sequence is neither that of the IDs nor that of the file, and its second job has to be added late.
-  const dependency = await source.add("dependency");
+  // The order of this sequence is neither that of the IDs nor that of the file.
   const moved = await source.add("elsewhere", { payload: 3, ...inSequence() });
   await source.add("ordered", { payload: 1, ...inSequence() });
-  await source.add("ordered", { payload: 2, depends_on: [dependency], ...inSequence() });
+  await source.add("ordered", { payload: 2, ...inSequence() });
   await source.post(`jobs/${moved}/move`, { queue: "ordered" });
   const modes = { replace: { max_delay_ms: 90_000 }, collect: { size: 9 }, cancel: {} };
   for (const [mode, more] of Object.entries(modes)) {
@@ -120,14 +119,14 @@ test("an import keeps the order of each sequence, and neither merges nor cancels
     '"flow":{"sequence":{"key":"k","mode":"replace","max_delay_ms":90000}},"time_limit_ms":7000',
   );
   const imported = await target.post("admin/restore?state=pending,scheduled", file.text);
-  expect(imported.json).toMatchObject({ restored_jobs: 10 });
+  expect(imported.json).toMatchObject({ restored_jobs: 9 });
   const payloads = [];
-  for (const queue of ["dependency", "ordered", "ordered", "ordered", ...Object.keys(modes)]) {
+  for (const queue of ["ordered", "ordered", "ordered", ...Object.keys(modes)]) {
     const { job_id, payload } = await target.take(queue);
     payloads.push(payload);
     await target.post(`ack/${job_id}`, {});
   }
-  expect(payloads).toEqual([{}, 1, 2, 3, [1], [1], [1]]);
+  expect(payloads).toEqual([1, 2, 3, [1], [1], [1]]);
   const { jobs } = (await target.get("admin/backup?format=json")).json;
   const waiting = Object.entries(modes).map(([mode, more]) => ({
     payload: [2],
@@ -137,24 +136,16 @@ test("an import keeps the order of each sequence, and neither merges nor cancels
   expect(jobs.filter((job: { state: string }) => job.state === "scheduled")).toMatchObject(waiting);
 });
 
-test("an import keeps the order of a sequence whose jobs refer to a later job of the sequence", async () => {
-  // A retry or a move puts a job behind its children and behind the jobs that depend on it.
-  const later = `job_${"0".repeat(25)}1`;
+test("an import does not let a job overtake an earlier one of its sequence that it leaves out", async () => {
   const jobs = [
-    { payload: 1, parent_id: later },
-    { payload: 2, chain_config: { depends_on: [later] }, unmet_dependencies: [] },
-    { payload: 3, id: later },
-    { payload: 4, parent_id: later },
-    { payload: 5, chain_config: { depends_on: [later] } },
-  ].map((job) => ({ queue: "circle", sequence_position: job.payload, ...inSequence(), ...job }));
-  const { json } = await rest.post("admin/restore", { jobs });
-  expect(json.warnings).toEqual([expect.stringContaining("jobs[0]: the parent job can only be imported after")]);
-  const ran = [];
-  for (const _ of jobs) {
-    const { job_id } = await rest.take("circle");
-    await rest.post(`ack/${job_id}`, {});
-    ran.push(await rest.job(job_id));
-  }
-  expect(ran.map(({ payload }) => payload)).toEqual([1, 2, 3, 4, 5]);
-  expect(ran[3].parent_id).toBe(ran[2].id);
+    { sequence_position: 3 },
+    { sequence_position: 2, state: "held" },
+    { sequence_position: 1 },
+    { state: "completed" },
+  ].map((job) => ({ queue: "gap", payload: job, ...inSequence(), ...job }));
+  const { json } = await rest.post("admin/restore?state=pending", { jobs });
+  expect(json.error).toContain("jobs[0] waits for an earlier job of its sequence");
+  const skipping = await rest.post("admin/restore?state=pending&skip_workflows=true", { jobs });
+  expect(skipping.json).toMatchObject({ restored_jobs: 1, skipped_jobs: 2, skipped_workflow_jobs: 1 });
+  expect((await rest.take("gap")).payload).toEqual({ sequence_position: 1 });
 });

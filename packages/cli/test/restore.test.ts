@@ -37,6 +37,10 @@ test("jobs as JSON: finished and held ones are left out unless they are asked fo
   expect((await corvo("restore jobs.json --state dead", { files })).out).toBe("Restored: 1 job added\n");
   server.on(`${path}held`, 200, { status: "ok", restored_jobs: 1, warnings: ["jobs[0]: held"] });
   expect((await corvo("restore jobs.json --state held", { files })).err).toContain("jobs[0]: held");
+  server.on(`${path}dead&skip_workflows=true`, 200, { status: "ok", restored_jobs: 1, skipped_workflow_jobs: 2 });
+  expect((await corvo("restore jobs.json --state dead --skip-workflows", { files })).out).toBe(
+    "Restored: 1 job added; 2 in workflows were left out\n",
+  );
   expect(await corvo("restore jobs.json --state daed", { files })).toMatchObject({ code: 2 });
 });
 

@@ -194,12 +194,6 @@ export class Transcript {
       case "free-memory":
         bench.freeMemoryBytes = Number(words[0]);
         return "done";
-      case "export": {
-        const { workflow } = bench.engine.exportWorkflow(bench.job(id)!)!;
-        const { steps, unreadSignals, awaitedSteps, parentStep, isBetweenSteps } = workflow;
-        const namesOf = (all: { name: string }[]) => all.map(({ name }) => name);
-        return `steps=${namesOf(steps)} unread=${namesOf(unreadSignals)} awaits=${awaitedSteps} parent_step=${parentStep} between_steps=${isBetweenSteps}`;
-      }
       case "back-up":
         this.copies.backUp();
         return "done";

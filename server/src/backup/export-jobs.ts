@@ -1,13 +1,9 @@
 // Exports the jobs and queues of a namespace as JSON.
 
-import { toJson } from "@bufbuild/protobuf";
 import type { ArchivePlace, JobRecord, QueueRecord, Reads } from "@corvo/engine";
 import { copiedOptionsToJson, jobStateNames, ValueUnreadable } from "@corvo/engine";
-import { ExportedWorkflowSchema } from "@corvo/gen/corvo/internal/v1/export_pb.js";
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
-import { ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
-import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { decodeUtf8, formatJobId, jobIdSequences } from "@corvo/protocol";
 import { formats } from "@corvo/protocol/formats";
 import { ArchiveDamaged, type DamagedRange } from "@corvo/storage";
@@ -108,18 +104,7 @@ export async function* exportJobs(context: BackupDeps, asked: string, caller: Ca
           () => reads.liveFrom(start, sliceJobs),
           ({ jobs }) => jobs.flatMap(({ values }) => values),
         );
-        const workflows = new Set(slice.jobs.filter((job) => reads.usesWorkflow(job)));
-        for (const job of slice.jobs) if (!workflows.has(job) && seen.add(job.seq)) add(job);
-        // A job's workflow steps can take many megabytes, so jobs with workflows are read one at a time.
-        for (const { createdMs, seq } of workflows) {
-          const job = await withWarmValues(
-            shard,
-            () => reads.findLive({ createdMs, seq40: seq % jobIdSequences }),
-            (found) => (found ? [...found.values, ...(reads.exportWorkflow(found)?.values ?? [])] : []),
-          );
-          if (job !== undefined && seen.add(seq)) add(job);
-          if (bytes > pieceBytes) yield take();
-        }
+        for (const job of slice.jobs) if (seen.add(job.seq)) add(job);
         row = slice.next;
         if (bytes > pieceBytes) yield take();
         await pause();
@@ -194,19 +179,10 @@ async function* archivedJobs(
   } while (wanted !== undefined);
 }
 
-type JobReads = Pick<
-  Reads,
-  "stillWaits" | "sequencePosition" | "exportLineage" | "hasLimitOfFinishedAncestor" | "exportWorkflow"
->;
-
-function jobText(job: JobRecord, reads: JobReads): string {
+function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosition" | "usesWorkflow">): string {
   const json = (bytes: Uint8Array | undefined): string =>
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
-  const lineage = job.lineage && reads.exportLineage(job.lineage);
-  const workflow = reads.exportWorkflow(job)?.workflow;
-  // If the job is on hold because its workflow has asked a person a question, that hold is not exported. The exported
-  // workflow contains the question, and puts the job on hold again after an import.
-  const hold = job.holds.find(({ kind }) => kind !== HoldKind.QUESTION || workflow === undefined);
+  const hold = job.holds.at(0);
   const facts = {
     id: job.id === "" ? formatJobId(job.createdMs, job.seq) : job.id,
     queue: job.queue,
@@ -220,18 +196,16 @@ function jobText(job: JobRecord, reads: JobReads): string {
     unique_key: job.uniqueKey === "" ? undefined : job.uniqueKey,
     idempotency_key: job.idempotencyKey || undefined,
     parent_id: job.parentId === "" ? undefined : job.parentId,
-    lineage: lineage && toJson(ExportedLineageSchema, lineage, { useProtoFieldName: true }),
-    shares_cost_limit: (lineage && reads.hasLimitOfFinishedAncestor(job)) || undefined,
     batch_id: job.batchId || undefined,
     chain_id: job.chainId || undefined,
     chain_step: job.chainStep ?? (job.chainId === "" ? undefined : 0),
     unmet_dependencies: unmetDependencies(job, reads),
     sequence_position: reads.sequencePosition(job),
     hold_reason: hold && (hold.reason || "the job was held when it was exported"),
+    // These three fields tell an import that the job is part of a workflow, and must not run again as a plain job.
     step_count: job.stepCount || undefined,
-    cancelling: job.cancelling || undefined,
     parent_step: job.parentStep || undefined,
-    workflow: workflow && toJson(ExportedWorkflowSchema, workflow, { useProtoFieldName: true }),
+    workflow: reads.usesWorkflow(job) || undefined,
     ...copiedOptionsToJson(job.request),
     agent: job.agent && {
       max_iterations: job.agent.maxIterations,

@@ -15,6 +15,7 @@ import {
   isRefusal,
   limits,
   namespacePattern,
+  quoted,
   type Refusal,
   sleep,
   Verb,
@@ -30,17 +31,17 @@ import type { Shard } from "../shards/shard.js";
 import { toRpcError } from "../util/messages.js";
 import type { BackupDeps } from "./deps.js";
 import { FileValue, invalid, type JsonFields } from "./import-file.js";
-import { ImportPlan } from "./import-plan.js";
+import { type FileJob, ImportPlan, obstacles } from "./import-plan.js";
 import { ImportRequests, ImportWarnings, type JobRequest, payloadLimits } from "./import-request.js";
 
 /** These two constants limit the number and the total size of the imported jobs that go into one Raft log entry. */
 const batchJobsMax = 500;
 const batchBytesMax = 1024 * 1024;
 /**
- * Limits the total number of dependencies and chain steps in one Raft log entry. `batchBytesMax` does not limit their
- * number enough, because a dependency or step can take only a few bytes in the imported file.
+ * Limits the total number of chain steps in one Raft log entry. `batchBytesMax` does not limit their number enough,
+ * because a step can take only a few bytes in the imported file.
  */
-const batchPartsMax = 10_000;
+const batchStepsMax = 10_000;
 /**
  * While an import is waiting for the caller's rate limit, it sleeps between `waitMsMin` and `waitMsMax` at a time, and
  * rechecks the caller's access after each sleep.
@@ -56,11 +57,13 @@ interface ImportQuery {
   namespace: string;
   validateOnly: boolean;
   state: readonly string[];
+  skipWorkflows: boolean;
 }
 
 interface Imported {
   restoredJobs: number;
   skippedJobs: number;
+  skippedWorkflowJobs: number;
   namespace: string;
   warnings: string[];
 }
@@ -87,15 +90,14 @@ interface Batch {
   jobs: JobRequest[];
   fields: string[];
   bytes: number;
-  parts: number;
-  level: number;
+  steps: number;
 }
 
 /**
  * Enqueues every job of a JSON export as a pending job with a new ID. If `query.state` is not empty, only jobs that
  * were exported in one of those states are imported, and scheduled jobs keep their scheduled time. The file is parsed
- * one job at a time in several passes, so other requests can run in between, and only the relations between jobs take
- * extra memory. `onEnqueued` is called after each batch. A batch stays enqueued even if a later batch is rejected or
+ * one job at a time in several passes, so other requests can run in between, and only the plan takes extra
+ * memory. `onEnqueued` is called after each batch. A batch stays enqueued even if a later batch is rejected or
  * the caller disconnects.
  */
 export async function importJobs(
@@ -137,10 +139,10 @@ async function importFile(
   checkAccess(context, caller, namespace);
   const meta = await file.given("meta")?.fields(metaFields);
   assertReadable(meta);
-  const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory, turn);
+  const plan = await ImportPlan.of(file.given("jobs"), query.state, context.clock, memory);
   const ofFile = new ImportWarnings();
   if (meta?.has("incomplete")) ofFile.add("incomplete", "meta");
-  const run = new Import(context, caller, namespace, plan, turn);
+  const run = new Import(context, caller, namespace, plan, query.skipWorkflows, turn);
   const checked = await run.check();
   for await (const restriction of run.restrictionsIn(file)) {
     await run.restrict(restriction, true);
@@ -162,14 +164,12 @@ function checkAccess(context: BackupDeps, caller: Caller, namespace: string): vo
     throw forbidden(`You only have access to the namespace ${who.namespace}.`);
 }
 
-/**
- * Throws unless the caller is an admin of the whole server. Whoever writes a job's workflow can approve its questions,
- * and can give its steps the idempotency keys of any other job.
- */
-function checkMayImportWorkflow({ principal }: Caller, job: string): void {
-  if (!(principal instanceof Principal) || principal.overAll) return;
-  const message = `${job} has steps or signals, which can contain approvals. Only an admin of the default namespace can import such a job.`;
-  throw rejected("FORBIDDEN", message, { field: `${job}.workflow` });
+function cannotImport({ value, fields }: FileJob, obstacle: string): RpcError {
+  const id = fields.string("id");
+  const job = id === "" ? value.field : `${value.field} (${quoted(id)})`;
+  const advice =
+    "To move such jobs, restore a full backup with corvo restore. To import the other jobs, set skip_workflows=true, or pass --skip-workflows.";
+  return invalid(`${job} ${obstacle}, so it cannot be imported from JSON. No job was added. ${advice}`, value.field);
 }
 
 /** Imports the planned jobs in batches. `check` first validates all batches, and `enqueue` then enqueues them. */
@@ -179,6 +179,7 @@ class Import {
     private readonly caller: Caller,
     private readonly namespace: string,
     private readonly plan: ImportPlan,
+    private readonly skipsWorkflows: boolean,
     private readonly turn: Turn,
   ) {}
 
@@ -251,13 +252,9 @@ class Import {
       const response = replica.rejectsNewWork(command.namespace) ?? (await relay.call(command));
       if (isRefusal(response)) throw toRpcError(inFile(response, batch));
       onEnqueued();
-      const { jobIds, outcomes } = fromBinary(EnqueueBatchResponseSchema, response);
-      for (const [i, field] of batch.fields.entries()) {
-        this.plan.added(field, jobIds[i]);
-        if (outcomes[i] !== EnqueueOutcome.DUPLICATE) continue;
-        warnings.add("duplicate", field);
-        this.plan.wasNotAdded(field);
-      }
+      const { outcomes } = fromBinary(EnqueueBatchResponseSchema, response);
+      for (const [i, field] of batch.fields.entries())
+        if (outcomes[i] === EnqueueOutcome.DUPLICATE) warnings.add("duplicate", field);
       const count = outcomes.filter((outcome) => outcome !== EnqueueOutcome.DUPLICATE).length;
       added += count;
       return count;
@@ -278,34 +275,32 @@ class Import {
     const warnings = new ImportWarnings();
     const { options } = this.context;
     const requests = new ImportRequests(plan, warnings, payloadLimits(options.payloadBytesMax));
-    const counts = { restoredJobs: 0, skippedJobs: 0 };
-    let batch: Batch = { jobs: [], fields: [], bytes: 0, parts: 0, level: 0 };
-    const flush = async (level: number): Promise<void> => {
+    const counts = { restoredJobs: 0, skippedJobs: 0, skippedWorkflowJobs: 0 };
+    let batch: Batch = { jobs: [], fields: [], bytes: 0, steps: 0 };
+    const flush = async (): Promise<void> => {
       if (batch.jobs.length > 0) counts.restoredJobs += await take(batch, warnings);
-      batch = { jobs: [], fields: [], bytes: 0, parts: 0, level };
+      batch = { jobs: [], fields: [], bytes: 0, steps: 0 };
     };
-    for await (const { job, level } of plan.inOrder()) {
-      await this.turn.end();
+    const add = async (job: FileJob): Promise<void> => {
       const { field, bytes } = job.value;
-      const outcome = plan.outcome(job);
-      if (outcome === "skipped") counts.skippedJobs++;
-      else if (outcome !== "imported") warnings.add(outcome, field);
-      if (outcome !== "imported") continue;
       const isFull = batch.jobs.length === batchJobsMax || batch.bytes + bytes > batchBytesMax;
-      if (isFull || batch.parts >= batchPartsMax || level !== batch.level) await flush(level);
-      if (plan.lostParent(job)) {
-        warnings.add("withoutParent", field);
-        continue;
-      }
+      if (isFull || batch.steps >= batchStepsMax) await flush();
       if (isLimited) await this.waitForRateLimit();
       const request = await requests.of(job);
-      if (request.importedWorkflow !== undefined) checkMayImportWorkflow(this.caller, field);
       batch.jobs.push(request);
-      batch.parts += (request.dependsOn?.length ?? 0) + (request.chain?.steps?.length ?? 0);
+      batch.steps += request.chain?.steps?.length ?? 0;
       batch.fields.push(field);
       batch.bytes += bytes;
+    };
+    for await (const { job, outcome } of plan.inOrder()) {
+      await this.turn.end();
+      if (outcome === "imported") await add(job);
+      else if (outcome === "filtered") counts.skippedJobs++;
+      else if (outcome === "expired") warnings.add(outcome, job.value.field);
+      else if (this.skipsWorkflows) counts.skippedWorkflowJobs++;
+      else throw cannotImport(job, obstacles[outcome]);
     }
-    await flush(0);
+    await flush();
     return { ...counts, namespace, warnings: warnings.sentences() };
   }
 

@@ -1,15 +1,12 @@
 // Builds the enqueue requests for the jobs of an import, and collects warnings about jobs and settings that the import
 // had to skip or change.
-import { fromJson, type JsonValue, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+import { fromJson, type JsonValue, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampFromMs } from "@bufbuild/protobuf/wkt";
 import { copiedOptions } from "@corvo/engine";
-import { ExportedWorkflowSchema } from "@corvo/gen/corvo/internal/v1/export_pb.js";
-import { ExportedLineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { formatJobId, isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
+import { isJobIdText, jobOptionsFromJson, limits, withProtoFlow } from "@corvo/protocol";
 import type { FileValue, JsonFields } from "./import-file.js";
 import type { FileJob, ImportPlan } from "./import-plan.js";
-import { mayRepeatSingleAttempt } from "./import-workflows.js";
 
 export type JobRequest = Exclude<MessageInitShape<typeof EnqueueRequestSchema>, { $typeName: string }>;
 
@@ -26,12 +23,6 @@ const optionBytesMax = 6 * limits.webhookUrlBytesMax;
  * JSON.
  */
 const holdReasonBytesMax = 32 * 1024;
-const interruptedReason =
-  "a step with a single attempt may have been running during the export, and would run again. Check that it has not taken effect";
-const sharedLimitReason =
-  "the job shared a cost limit with a finished ancestor, and the import cannot keep their total. It could now spend that whole limit by itself";
-/** Stands in for the new ID of a parent or dependency during validation, when no job has been enqueued yet. */
-const placeholderId = formatJobId(1, 1);
 
 /**
  * Returns the size and depth limits for an imported payload. They are higher than for a normal enqueue to allow for
@@ -56,16 +47,9 @@ export class ImportRequests {
     const { fields, value } = job;
     // Any job with a `hold_reason` is put on hold when it is imported, even if it had already finished. Corvo 0.3 can
     // export a held job without a reason, so that job gets the reason "held".
-    const isHeld = job.state === "held" && !job.awaitsAnswer;
-    const holdReason = fields.string("hold_reason", holdReasonBytesMax) || (isHeld ? "held" : "");
-    if (holdReason !== "") this.warnings.add("held", value.field);
-    const workflow = job.workflow();
-    const mayRepeat = mayRepeatSingleAttempt(workflow, fields.int32("max_retries"));
-    if (mayRepeat) this.warnings.add("interrupted", value.field);
-    const losesLimit = !job.isFinished && fields.given("shares_cost_limit") !== undefined;
-    if (losesLimit) this.warnings.add("sharedLimit", value.field);
-    const reasons = [mayRepeat && interruptedReason, losesLimit && sharedLimitReason, holdReason];
-    const importedHold = reasons.filter(Boolean).join(". It was also held: ");
+    const importedHold = fields.string("hold_reason", holdReasonBytesMax) || (job.state === "held" ? "held" : "");
+    if (importedHold !== "") this.warnings.add("held", value.field);
+    if (isJobIdText(fields.string("parent_id"))) this.warnings.add("parent", value.field);
     if (!job.isFinished && (fields.number("attempt") ?? 0) > 0) this.warnings.add("attempts", value.field);
     if (fields.string("batch_id") !== "") this.warnings.add("batch", value.field);
     if (job.isFinished && fields.string("idempotency_key") !== "") this.warnings.add("idempotency", value.field);
@@ -77,15 +61,12 @@ export class ImportRequests {
       checkpointJson: fields.given("checkpoint")?.document(limits.checkpointBytesMax),
       priority: priorityOf(fields),
       importedHold,
-      importedWorkflow: workflow && toBinary(ExportedWorkflowSchema, workflow),
-      importedLineage: this.lineageOf(job),
       // A finished job has released its unique key and idempotency key. It is imported without them, because another
       // job may be using the same keys now.
       uniqueKey: job.isFinished ? "" : fields.string("unique_key"),
       idempotencyKey: job.isFinished ? "" : fields.string("idempotency_key"),
       agent: await this.agentOf(job),
-      parentId: this.parentOf(job),
-      dependsOn: await this.dependenciesOf(job),
+      parentId: fields.string("parent_id"),
       ...retriesOf(fields),
       ...this.timesOf(job),
       ...(await this.chainOf(job)),
@@ -112,54 +93,6 @@ export class ImportRequests {
       maxCostUsd: agent.number("max_cost_usd"),
       iterationTimeout: agent.string("iteration_timeout"),
     };
-  }
-
-  private parentOf(job: FileJob): string {
-    const id = job.fields.string("parent_id");
-    const parent = this.plan.find(job, id);
-    if (typeof parent !== "string") return parent.newId ?? placeholderId;
-    if (isJobIdText(id)) this.warnings.add(parent === "later" ? "laterParent" : "parent", job.value.field);
-    return id;
-  }
-
-  /**
-   * Encodes the job's lineage, replacing each ancestor's ID with its new ID. An ancestor that is not imported keeps its
-   * old ID, because it may still exist on this server.
-   */
-  private lineageOf(job: FileJob): Uint8Array | undefined {
-    const lineage = job.lineage();
-    if (lineage === undefined) return undefined;
-    const ancestors = lineage.ancestors.map((id) => {
-      const ancestor = this.plan.find(job, id);
-      return typeof ancestor === "string" ? id : (ancestor.newId ?? placeholderId);
-    });
-    return toBinary(ExportedLineageSchema, { ...lineage, ancestors });
-  }
-
-  /**
-   * Returns the IDs of the jobs that an imported job must wait for. A dependency that was already met is left out,
-   * unless that dependency is imported too and will therefore run again.
-   */
-  private async dependenciesOf(job: FileJob): Promise<string[]> {
-    const unmet = await job.unmetDependencies();
-    const ids: string[] = [];
-    const kinds = new Set<"dependency" | "laterDependency" | "noId">();
-    const given = new Set(await job.dependencies());
-    if (given.size > limits.dependsOnMax) throw job.value.wrong(`has more than ${limits.dependsOnMax} dependencies`);
-    for (const id of given) {
-      const other = this.plan.find(job, id);
-      if (typeof other !== "string") ids.push(other.newId ?? placeholderId);
-      else if (other === "completed" || unmet?.has(id) === false) continue;
-      // Corvo 0.3 let jobs depend on strings that are not job IDs. Such a dependency is dropped with a warning, because
-      // it would fail validation and get the whole file rejected.
-      else if (!isJobIdText(id)) kinds.add("noId");
-      else {
-        kinds.add(other === "later" ? "laterDependency" : "dependency");
-        ids.push(id);
-      }
-    }
-    for (const kind of kinds) this.warnings.add(kind, job.value.field);
-    return ids;
   }
 
   /**
@@ -241,21 +174,6 @@ function retriesOf(fields: JsonFields): JobRequest {
 
 const texts = {
   expired: "skipped because the job has expired",
-  steps:
-    "skipped because the job has steps or belongs to one, and the file has workflows only for unfinished jobs. Restore a full backup to keep its steps, or remove step_count and parent_step from the job to run it from the start",
-  cancelling:
-    "skipped because the job is being cancelled or rolled back. Let it finish undoing its steps on the old server",
-  tooLarge: "skipped because the job's steps and signals exceed 16 MiB. Restore a full backup instead",
-  withoutChild:
-    "skipped because the job waits for a child that was not imported. Include the child's state, or stop the workers and export again",
-  withoutParent: "skipped because the job belongs to a step of a job that was not imported",
-  withoutEarlier:
-    "skipped because an earlier job of its sequence was not imported, so it would run out of order. Include that job's state, or remove it from the file",
-  withoutDependency: "skipped because the job depends on a job that was skipped",
-  sharedLimit:
-    "imported as held, because the job shared a cost limit with a finished ancestor. Approve the job if it may spend that whole limit by itself",
-  interrupted:
-    "imported as held, because a step with a single attempt may have been running. Check that the step has not taken effect, and approve the job",
   duplicate: "skipped because another job has the same unique key or idempotency key",
   held: "was held or rejected, so it was imported as held and needs an approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",
@@ -264,12 +182,8 @@ const texts = {
   batch: "imported without its batch, so the batch's callback will not run",
   chainStep: "has no chain_step, so its chain continues with the second step",
   chainOver: "imported without its chain, because the chain has finished or continues after a later job",
-  parent: "the parent job was not imported, so parent_id still has the parent's old ID",
-  dependency: "depends on a job that was not imported, and will become dead unless this server has a job with that ID",
-  laterParent: "the parent job can only be imported after this job, so parent_id still has the parent's old ID",
-  laterDependency:
-    "depends on a job that has to wait for it, such as a later job of its sequence, so it will become dead unless this server has that job under its old ID",
-  noId: "a dependency was dropped because it is not a valid job ID",
+  parent:
+    "parent_id still has the parent's old ID, and the job's cost no longer counts against the budgets and cost limits of its ancestors",
   incomplete: "follow-up jobs that were created during the export may be missing",
   limited: "has a concurrency limit or a rate limit in the export, so it gets that limit here too",
   paused: "was paused in the export, so it is paused here too. Resume it to let its jobs run",

@@ -111,7 +111,7 @@ export type Content = "json" | "archive";
 
 /** Lists the query parameters that apply to each kind of upload. */
 const parameters: Record<Content, readonly string[]> = {
-  json: ["validate_only", "format", "namespace", "state"],
+  json: ["validate_only", "format", "namespace", "state", "skip_workflows"],
   archive: ["validate_only", "format", "cluster_id"],
 };
 
@@ -123,19 +123,22 @@ export class RestoreQuery {
   readonly validateOnly: boolean;
   readonly namespace: string;
   readonly state: readonly string[];
+  readonly skipWorkflows: boolean;
   readonly cluster: string | undefined;
   /** Whether to import only the list of jobs in a JSON backup, and ignore the full backup in its `archive` field. */
   readonly jobsOnly: boolean;
 
   constructor(private readonly query: URLSearchParams) {
     checkParameters(query, [...parameters.json, ...parameters.archive]);
-    if (!["", "true", "false"].includes(query.get("validate_only") ?? "false"))
-      throw invalid("validate_only must be true or false", "validate_only");
+    for (const name of ["validate_only", "skip_workflows"])
+      if (!["", "true", "false"].includes(query.get(name) ?? "false"))
+        throw invalid(`${name} must be true or false`, name);
     if (!Object.hasOwn(parameters, query.get("format") ?? "json"))
       throw invalid("format must be json or archive", "format");
     this.validateOnly = isDryRun(query);
     this.namespace = query.get("namespace") ?? "";
     this.state = query.get("state")?.split(",") ?? [];
+    this.skipWorkflows = query.get("skip_workflows") === "true";
     this.cluster = query.get("cluster_id") ?? undefined;
     this.jobsOnly = this.namespace !== "" || query.get("format") === "json";
   }

@@ -3,8 +3,8 @@ import { Budget, type ClientNames } from "@corvo/transport";
 import { OneAtATime } from "../util/one-at-a-time.js";
 
 /**
- * The memory, in bytes, that one import may use to track the relations between its jobs. It is enough for a 64 MiB file
- * in which every job has a parent.
+ * The memory, in bytes, that one import may use to track its completed jobs, chains and sequences. It is enough for
+ * an export of 64 MiB in which every job belongs to a sequence.
  */
 export const planBytesMax = 80 * 1024 * 1024;
 
@@ -13,8 +13,7 @@ export class AdminShared {
   readonly backup = new OneAtATime("BACKUP_RUNNING", "a backup");
   readonly restore = new OneAtATime("RESTORE_RUNNING", "a restore");
   /**
-   * Limits the memory that all running imports together use to track how their jobs depend on each other. One API key
-   * can use a third of this memory.
+   * Limits the memory that all running imports together use for their plans. One API key can use a third of it.
    */
   readonly plans: Budget;
 

@@ -171,6 +171,11 @@ export const restore: CommandSpec = {
       flags: "--state <names>",
       description: `for a JSON export, import only jobs in these states, separated by commas (default: ${unfinished})`,
     },
+    {
+      flags: "--skip-workflows",
+      description:
+        "for a JSON export, skip jobs that have steps, signals, a parent step or an unmet dependency, instead of failing",
+    },
     ...continuousBackupFlags,
   ],
   notes: [
@@ -187,9 +192,9 @@ export const restore: CommandSpec = {
     const directory = flagValue(flags, "dataDir");
     const shards = flagValue(flags, "raftShards");
     const replaces = directory !== undefined || (await isArchive(session, path));
-    if (replaces && (flagValue(flags, "state") !== undefined || session.flags.namespace))
+    if (replaces && (flagValue(flags, "state") !== undefined || flags.skipWorkflows || session.flags.namespace))
       throw usageFailure(
-        "--state and --namespace can only be used with a JSON export",
+        "--state, --skip-workflows and --namespace can only be used with a JSON export",
         "a full backup is always restored completely",
       );
     const accepts = flags.acceptInconsistent === true;
@@ -209,13 +214,20 @@ export const restore: CommandSpec = {
       );
     if (replaces && !(await session.confirm(`Replace all data on ${session.client.server} with ${path}?`)))
       return exitCodes.failed;
-    const query = { state: replaces ? undefined : statesGiven(flags), cluster_id: cluster };
+    const query = {
+      state: replaces ? undefined : statesGiven(flags),
+      skip_workflows: flags.skipWorkflows ? "true" : undefined,
+      cluster_id: cluster,
+    };
     const response = await session.client.upload("/api/v1/admin/restore", query, session.io.readParts(path));
     const restored = response.body as Record<string, number | undefined> & { warnings?: string[] };
     const skipped = restored.skipped_jobs ? `; ${restored.skipped_jobs} in other states were left out` : "";
+    const inWorkflows = restored.skipped_workflow_jobs
+      ? `; ${restored.skipped_workflow_jobs} in workflows were left out`
+      : "";
     const what =
       restored.live_jobs === undefined
-        ? `${plural(restored.restored_jobs ?? 0, "job")} added${skipped}`
+        ? `${plural(restored.restored_jobs ?? 0, "job")} added${skipped}${inWorkflows}`
         : `${restored.live_jobs} live and ${restored.finished_jobs} finished jobs`;
     session.printChange(response, path, `Restored: ${what}`);
     for (const warning of restored.warnings ?? []) session.note(warning);

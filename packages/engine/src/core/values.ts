@@ -58,7 +58,6 @@ export function storeValue(s: State, row: number, buf: Uint8Array, start = 0, en
 export function isStoredUnchanged(r: EnqueueRequestReader): boolean {
   return (
     r.end - r.start < valueBytesMin &&
-    r.importedWorkflowEnd === r.importedWorkflowStart &&
     !resemblesReference(r.buf, r.payloadJsonStart, r.payloadJsonEnd) &&
     !resemblesReference(r.buf, r.checkpointJsonStart, r.checkpointJsonEnd)
   );
@@ -67,7 +66,7 @@ export function isStoredUnchanged(r: EnqueueRequestReader): boolean {
 /**
  * Writes a job's request for storage, with its large payload and checkpoint as values. `isStored` says that the request
  * comes from the job's own archive record, so it may have references already. Protobuf allows a field to occur several
- * times, and only the last one counts, so the others are dropped. So is an imported workflow, which becomes records.
+ * times, and only the last one counts, so the others are dropped.
  */
 export function writeRequest(w: Writer, s: State, row: number, r: EnqueueRequestReader, isStored: boolean): void {
   const { buf, payloadJsonStart, payloadJsonEnd, checkpointJsonStart, checkpointJsonEnd } = r;
@@ -75,7 +74,6 @@ export function writeRequest(w: Writer, s: State, row: number, r: EnqueueRequest
   for (let at = r.start, next = 0; at < r.end; at = next) {
     next = fieldEnd(buf, at, r.end);
     const tag = varintAt(buf, at);
-    if (tag === EnqueueRequestTag.importedWorkflow) continue;
     if (tag !== EnqueueRequestTag.payloadJson && tag !== EnqueueRequestTag.checkpointJson) putRaw(w, buf, at, next);
   }
   const put = (tag: number, start: number, end: number, staysInline: boolean): void => {

@@ -134,7 +134,7 @@ export function leaveFamily(s: State, row: number): void {
   }
 }
 
-export function findOrAddTotals(s: State, namespace: number, seq: number, mayBeLost: boolean): Totals {
+function findOrAddTotals(s: State, namespace: number, seq: number, mayBeLost: boolean): Totals {
   const known = totalsTable.find(s, namespace, numericKey(seq));
   if (known !== undefined) return known;
   const totals = Object.assign(totalsTable.add(s, namespace, numericKey(seq)), { seq });

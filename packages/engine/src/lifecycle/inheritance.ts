@@ -1,16 +1,11 @@
 // What a child gets from the running job that adds it, so that it belongs to the same customer. It inherits the priority
 // and the group unless it has its own, and its tags are added to its parent's. It also gets a lineage, through which its
 // cost counts against its ancestors and their budgets. A job that only names a `parent_id` gets none of this.
-// The later jobs of a child's chain inherit the same, and a replayed or imported child keeps its lineage.
+// The later jobs of a child's chain inherit the same, and a replayed child keeps its lineage.
 
 import { create } from "@bufbuild/protobuf";
 import { putBytes, putInt32, putRaw, putText, Writer } from "@corvo/gen/corvo/fast/runtime.js";
-import {
-  type ExportedLineage,
-  ExportedLineageSchema,
-  type Lineage,
-  LineageSchema,
-} from "@corvo/gen/corvo/internal/v1/job_pb.js";
+import { type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { FlowReader, FlowTag } from "@corvo/gen/corvo/v1/flow_fast.js";
 import {
   ChainReader,
@@ -23,12 +18,10 @@ import {
 import { limits, type Refusal, refuse } from "@corvo/protocol";
 import { readDocument, updateFacts } from "../core/document.js";
 import { tagWorkOfStep } from "../core/limits.js";
-import { nanosOf, usdOf } from "../core/money.js";
-import { canAccess, findJob, fullQueueName, liveJobRow } from "../core/resolve.js";
+import { liveJobRow } from "../core/resolve.js";
 import type { State } from "../core/state.js";
-import { decode, encode, encodeUtf8, noBytes, replaceField } from "../core/tables/bytes.js";
+import { encode, encodeUtf8, noBytes, replaceField } from "../core/tables/bytes.js";
 import { type TagField, tagFields } from "../core/tags.js";
-import { ownNameFor, queuesOf, type Tenant, tenantName } from "../core/tenant.js";
 import { lineageOf, maxCostOf, setLineage, totalsOf } from "./ancestors.js";
 
 /** A job can add its own successor for ever, so each list of a lineage keeps only this many entries at each end. */
@@ -54,43 +47,6 @@ export function addWithLineage<T>(s: State, lineage: Uint8Array, add: () => T, e
   const row = lineage.length === 0 ? -1 : liveJobRow(s, seq);
   if (row !== -1) setLineage(s, row, lineage, endedMs);
   return result;
-}
-
-/** Converts an encoded lineage for an export. A job that was moved here from another namespace has none to show. */
-export function exportLineage(s: State, tenant: Tenant, encoded: Uint8Array): ExportedLineage | undefined {
-  const { ancestors, queues, tags, maxCostNanos } = decode(LineageSchema, encoded);
-  const ownQueues = queues.filter(queuesOf(tenantName(s, tenant)) ?? Boolean);
-  if (ownQueues.length === 0) return undefined;
-  return create(ExportedLineageSchema, {
-    ancestors: ancestors
-      .map((seq) => liveJobRow(s, seq))
-      .filter((row) => row !== -1 && canAccess(tenant, s.queueOfJob(row)))
-      .map((row) => s.jobId(row)),
-    queues: ownQueues.map((queue) => ownNameFor(s, tenant, queue)),
-    tags,
-    maxCostUsd: usdOf(maxCostNanos),
-  });
-}
-
-/** Gives an imported job its lineage, from an encoded `ExportedLineage`. */
-export function importLineage(s: State, row: number, encoded: Uint8Array): void {
-  let given: ExportedLineage;
-  try {
-    given = decode(ExportedLineageSchema, encoded);
-  } catch {
-    return; // The server has encoded these bytes, but applying an entry must never throw.
-  }
-  const ancestors = bounded(given.ancestors)
-    .map((id) => encodeUtf8(id))
-    .map((id) => findJob(s, id, 0, id.length))
-    .filter((one) => one >= 0 && one !== row);
-  const lineage = encode(LineageSchema, {
-    ancestors: bounded(ancestors.map((one) => s.jobs.seq(one))),
-    queues: bounded(given.queues).map((queue) => fullQueueName(s, s.queueOfJob(row).namespace, queue)),
-    tags: bounded(given.tags),
-    maxCostNanos: nanosOf(given.maxCostUsd),
-  });
-  setLineage(s, row, lineage);
 }
 
 /** What one job passes on to the children that it adds in one request. */

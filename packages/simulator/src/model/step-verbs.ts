@@ -159,7 +159,6 @@ export function addStep(state: State, job: Job, write: StepWrite, asks = true): 
     undoVersion: 0,
     blocksRollback: false,
     childHasUndos: false,
-    childNotImported: false,
     childUndone: false,
     childCheckedVersion: 0,
     name: write.name,

@@ -338,6 +338,7 @@ async function restore(context: AdminHttp, call: AdminRequest, caller: Call): Pr
         status: "ok",
         restored_jobs: done.restoredJobs,
         skipped_jobs: state.length > 0 ? done.skippedJobs : undefined,
+        skipped_workflow_jobs: query.skipWorkflows ? done.skippedWorkflowJobs : undefined,
         namespace: done.namespace,
         warnings: done.warnings.length > 0 ? done.warnings : undefined,
       });

@@ -32,8 +32,12 @@ export const adminService = (deps: AdminServiceDeps): Handlers<typeof AdminServi
   async importJobs(request, context) {
     const call = callOf(context);
     const imported = await importJobs(deps, request.data, request, call, () => noteChange(call));
-    const { restoredJobs, skippedJobs, namespace, warnings } = imported;
-    return { restoredJobs: BigInt(restoredJobs), skippedJobs: BigInt(skippedJobs), namespace, warnings };
+    return {
+      ...imported,
+      restoredJobs: BigInt(imported.restoredJobs),
+      skippedJobs: BigInt(imported.skippedJobs),
+      skippedWorkflowJobs: BigInt(imported.skippedWorkflowJobs),
+    };
   },
   purgeJobs: (request, context) => purgeJobs(deps, callOf(context), request),
   async captureProfile({ kind, seconds }, context) {

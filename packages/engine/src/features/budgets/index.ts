@@ -11,7 +11,7 @@ import { isTagWorkSpent } from "../../core/command.js";
 import { command, defineFeature, onTimer } from "../../core/feature.js";
 import { nanosOf, usdOf } from "../../core/money.js";
 import { foreignNameRefusal, selectNamespaceHint } from "../../core/placement.js";
-import { canAccess, fullNameOf, fullNameRefusal, liveJobRow, visibleJobRow } from "../../core/resolve.js";
+import { canAccess, fullNameOf, fullNameRefusal, liveJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { textOf } from "../../core/tables/bytes.js";
 import { tooMuchTagWork } from "../../core/tags.js";
@@ -31,12 +31,9 @@ import {
   hasDescendants,
   hasUnrecordedChildren,
   leaveFamily,
-  type Payer,
-  payersOf,
   purgedTotalsTable,
   totalsTable,
 } from "../../lifecycle/ancestors.js";
-import { exportLineage } from "../../lifecycle/inheritance.js";
 import { requireNamespace, SplitImpossible } from "../shards/split.js";
 import {
   addBudget,
@@ -45,7 +42,6 @@ import {
   budgetKey,
   budgetQuotaRefusal,
   budgetScopes,
-  budgetsOfPayer,
   budgetTable,
   dayOf,
   findBudget,
@@ -168,18 +164,6 @@ export const budgets = defineFeature({
             Math.max(nowMs, s.logTimeMs),
           ),
     spentTodayUsd: (s, _tenant, isWanted?: (queue: string) => boolean): number => usdOf(spentToday(s, isWanted)),
-    exportLineage,
-    /** Reports whether an unfinished job is under the cost limit of a finished ancestor, whose total an export cannot carry. */
-    hasLimitOfFinishedAncestor(s, tenant, job: { seq: number }): boolean {
-      const row = visibleJobRow(s, tenant, job.seq);
-      const isLimited = (one: Payer): boolean =>
-        one.maxCost > 0 || one.totals!.isUnknown || budgetsOfPayer(s, one).some(({ perJobLimit }) => perJobLimit >= 0);
-      return (
-        row !== -1 &&
-        s.jobs.hasFlag(row, hasAncestors) &&
-        payersOf(s, row).some((one) => one.row === -1 && isLimited(one))
-      );
-    },
     usageSince,
     usageWalk: (s, _tenant, fromMs: number, by: UsageGrouping | undefined, isWanted?: (queue: string) => boolean) =>
       new UsageWalk(s, fromMs, by, isWanted),

@@ -1,6 +1,6 @@
 // Keeps retries and moves from making jobs wait for each other (see `core/wait-links.ts`). A retried job goes ahead of the
 // jobs of its sequence that wait for it, if they have not started. Otherwise the command is rejected. Calls are checked in
-// `steps/deadlocks.ts`. A job that is enqueued or imported needs no check, because nothing waits for it yet. Nor do batches
+// `steps/deadlocks.ts`. A job that is enqueued needs no check, because nothing waits for it yet. Nor do batches
 // and chains, which add a job only when it has nothing left to wait for.
 
 import { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";

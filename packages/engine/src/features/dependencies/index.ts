@@ -5,7 +5,7 @@
 import { FailDependentsCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.js";
 import { EnqueueRequestReader } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { commandFlags, limits, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
+import { limits, quoted, type Refusal, refuse, Verb } from "@corvo/protocol";
 import { defer, staleLookup } from "../../core/command.js";
 import { defineFeature, internalCommand, jobFlag } from "../../core/feature.js";
 import { park, timesParked, unpark } from "../../core/lists.js";
@@ -129,7 +129,7 @@ function dependencyRefusal(s: State, r: EnqueueRequestReader): Refusal | undefin
   // A retry checks the dependencies again for the whole namespace. If a scoped key could ignore a job that is only hidden
   // from it, its job would then wait for the hidden one, and reveal when that ends.
   const mayIgnore = s.tenant.inScope === undefined;
-  const mustExist = !(mayIgnore && r.ignoreMissingDependencies) && (s.command.flags & commandFlags.imported) === 0;
+  const mustExist = !(mayIgnore && r.ignoreMissingDependencies);
   const max = s.options.dependentsMax ?? limits.dependentsMax;
   for (const [i, id] of dependencyIds(r).entries()) {
     const field = `depends_on[${i}]`;

@@ -1,6 +1,5 @@
 // What the next run of a step takes over from a record that a retry or a revision has removed: the generation of a
-// step's key, and the deadline of a wait. An imported job also has a row without a name, which holds the prefix that
-// its keys had before the export. A job forgets all of this when its iteration ends.
+// step's key, and the deadline of a wait. A job forgets all of this when its iteration ends.
 
 import type { ArchivedJobReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import { type StepCarryOver, StepCarryOverSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
@@ -14,7 +13,7 @@ import { nameOf, timestampMs, workOfRow } from "./records.js";
 import { type Selection, selectNewKeys } from "./selection.js";
 import { carryOversOf, carryOverTable, keyOf, link, type Run, unlink } from "./tables.js";
 
-type Carried = Pick<StepCarryOver, "generation" | "deadlineMs"> & { keyPrefix?: string };
+type Carried = Pick<StepCarryOver, "generation" | "deadlineMs">;
 
 const record = new StepRecordReader();
 
@@ -38,8 +37,8 @@ export function reviveCarryOvers(
   const { fromStep, fromStart } = options;
   const getsNewKey = selectNewKeys(steps, options);
   for (const bytes of archivedOwnedRecords(carryOverTable, job)) {
-    const { name, generation, deadlineMs, keyPrefix } = decode(StepCarryOverSchema, bytes);
-    save(run, name, { generation, keyPrefix, deadlineMs: fromStep !== "" || fromStart ? 0 : deadlineMs });
+    const { name, generation, deadlineMs } = decode(StepCarryOverSchema, bytes);
+    save(run, name, { generation, deadlineMs: fromStep !== "" || fromStart ? 0 : deadlineMs });
   }
   for (const bytes of steps) {
     const r = record.read(bytes);
@@ -78,19 +77,10 @@ export function clearCarryOvers({ s, journal }: Run): void {
   journal.lastCarryOver = 0;
 }
 
-/** Lets the steps of an imported job keep the keys that they had under the job's old ID. */
-export function keepKeyPrefix(run: Run, keyPrefix: string): void {
-  save(run, "", { generation: 0, deadlineMs: 0, keyPrefix });
-}
-
-/** Returns what these stored rows contribute to the steps' keys: the generations by step name, and an imported job's prefix. */
-export function keyPartsIn(rows: Uint8Array[]): { generations: Record<string, number>; keyPrefix: string } {
-  const all = rows.map((bytes) => decode(StepCarryOverSchema, bytes));
-  const renewed = all.filter(({ generation }) => generation > 0);
-  return {
-    generations: Object.fromEntries(renewed.map(({ name, generation }) => [name, generation])),
-    keyPrefix: all.find(({ name }) => name === "")?.keyPrefix ?? "",
-  };
+/** Returns the generations in these stored rows, by step name. */
+export function generationsIn(rows: Uint8Array[]): Record<string, number> {
+  const renewed = rows.map((bytes) => decode(StepCarryOverSchema, bytes)).filter(({ generation }) => generation > 0);
+  return Object.fromEntries(renewed.map(({ name, generation }) => [name, generation]));
 }
 
 function find(run: Run, name: string) {
@@ -101,15 +91,15 @@ function load(run: Run, name: string): Carried {
   return find(run, name)?.load() ?? { generation: 0, deadlineMs: 0 };
 }
 
-function save(run: Run, name: string, { generation, deadlineMs, keyPrefix }: Carried): void {
+function save(run: Run, name: string, { generation, deadlineMs }: Carried): void {
   const { s, journal } = run;
   const old = find(run, name);
   if (old !== undefined) {
     journal.lastCarryOver = unlink(s, carryOverTable, journal.lastCarryOver, old);
     old.remove();
   }
-  if (generation === 0 && deadlineMs === 0 && !keyPrefix) return;
-  const row = carryOverTable.add(s, journal.namespace, keyOf(run, name), { name, generation, deadlineMs, keyPrefix });
+  if (generation === 0 && deadlineMs === 0) return;
+  const row = carryOverTable.add(s, journal.namespace, keyOf(run, name), { name, generation, deadlineMs });
   journal.lastCarryOver = link(s, carryOverTable, journal.lastCarryOver, row);
   s.work.archivedBytes += workOfRow;
 }

@@ -51,13 +51,9 @@ import { indexAwaitedSteps } from "./waiting.js";
 const request = new EnqueueRequestReader();
 const document = new JobDocumentReader();
 
-/** No job has this ID. A call that looks for it finds that its child no longer exists. */
-const missingChildId = formatJobId(0, 0);
-
-/** Returns the ID under which a call looks for its child. The old child of an imported call belongs to another job. */
 export function childIdOf(call: Step): string {
-  const { buf, childJobIdStart, childJobIdEnd, childNotImported } = readStep(call);
-  return childNotImported ? missingChildId : textOf(buf, childJobIdStart, childJobIdEnd);
+  const { buf, childJobIdStart, childJobIdEnd } = readStep(call);
+  return textOf(buf, childJobIdStart, childJobIdEnd);
 }
 
 /** Looks up the child of a call, and returns the same as `findJob`. */

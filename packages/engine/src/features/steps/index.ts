@@ -7,11 +7,10 @@ import { ContinueCallCommandSchema } from "@corvo/gen/corvo/internal/v1/log_pb.j
 import { HoldKind } from "@corvo/gen/corvo/v1/hold_pb.js";
 import { StepService } from "@corvo/gen/corvo/v1/step_pb.js";
 import { FetchBatchJobTag, HeartbeatJobResponseTag } from "@corvo/gen/corvo/v1/worker_fast.js";
-import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { refuse, Verb } from "@corvo/protocol";
 import { command, defineFeature, internalCommand, onTimer, rawCommand } from "../../core/feature.js";
 import { archivedOwnedRecords } from "../../core/owned-records.js";
-import { tenantOfJob, tenantOfQueue } from "../../core/resolve.js";
+import { tenantOfJob, tenantOfQueue, visibleJobRow } from "../../core/resolve.js";
 import type { State } from "../../core/state.js";
 import { JobState } from "../../core/tables/job-table.js";
 import { noteIntervention } from "../../lifecycle/ancestors.js";
@@ -62,7 +61,6 @@ import {
   stepTable,
   usesSteps,
 } from "./tables.js";
-import { admitImport, exportWorkflow, importWorkflow, usesWorkflow } from "./transfer.js";
 import { awaitUndoingChildren } from "./undoing-children.js";
 import { revealUnfinishedUndos } from "./unfinished-undos.js";
 import { deleteSignals } from "./unread-signals.js";
@@ -81,7 +79,6 @@ export const steps = defineFeature({
     continuationTable,
     cancellationTable,
   ],
-  jobOptions: [EnqueueRequestSchema.field.importedWorkflow],
   jobFlags: [usesSteps],
   holds: [questionRules, { kind: HoldKind.REPETITION, needsDecision: true, explain: explainRepetition }],
   commands: [
@@ -98,8 +95,11 @@ export const steps = defineFeature({
     callsToContinue,
     awaitsContinuation,
     valuesToContinue,
-    exportWorkflow,
-    usesWorkflow,
+    /** Reports whether an unfinished job has steps or signals, or is the child of a step. */
+    usesWorkflow(s, tenant, job: { seq: number }): boolean {
+      const row = visibleJobRow(s, tenant, job.seq);
+      return row !== -1 && s.jobs.hasFlag(row, usesSteps);
+    },
   },
   properties: { hasCallsToContinue: (s): boolean => continuationTable.count(s) > 0 },
   timers: [
@@ -110,8 +110,6 @@ export const steps = defineFeature({
     }),
   ],
   hooks: {
-    admit: admitImport,
-    created: importWorkflow,
     describeLease(s, row, out) {
       putCursor(s, row, out, FetchBatchJobTag.stepsCursor);
       const position = outputPosition(s, row);

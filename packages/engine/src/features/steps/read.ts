@@ -21,7 +21,7 @@ import { isReference } from "../../core/tables/value-reference.js";
 import type { Tenant } from "../../core/tenant.js";
 import { cancellingFlag } from "../../lifecycle/cancellation.js";
 import type { ParsedId } from "../../lifecycle/reads.js";
-import { keyPartsIn } from "./carry-over.js";
+import { generationsIn } from "./carry-over.js";
 import { readStep, valueLength, versionOf } from "./records.js";
 import {
   carryOversOf,
@@ -171,12 +171,12 @@ function readPage(s: State, cursor: string, { job, latest, stepsAfter, signals, 
   }
   const next = formatCursor({ epoch: latest.epoch, version });
   const restarted = from === undefined;
-  const keyParts = keyPartsIn(cursor === "" || restarted ? carryOvers() : []);
-  return { steps, unreadSignals, ...keyParts, cursor: next, version, hasMore, restarted, values: values.ranges };
+  const generations = generationsIn(cursor === "" || restarted ? carryOvers() : []);
+  return { steps, unreadSignals, generations, cursor: next, version, hasMore, restarted, values: values.ranges };
 }
 
 /** If a field holds a reference, makes it return the value instead, and returns the value's length. */
-export function resolveLazily<F extends string>(values: LazyValues, message: Record<F, string>, field: F): number {
+function resolveLazily<F extends string>(values: LazyValues, message: Record<F, string>, field: F): number {
   if (!message[field].startsWith("\0")) return 0;
   const reference = encodeUtf8(message[field]);
   const lazy = { result: "" };
