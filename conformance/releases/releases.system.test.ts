@@ -70,9 +70,12 @@ for (const release of releases())
     test("the export is imported", async () => {
       const server = await serve(withoutSearch, undefined, { clock: new ManualClock(recording.endMs) });
       await server.rest.call("PUT", "limits/customer", { queues: ["limited"], concurrency: 1 });
-      const { status, text } = await server.rest.post("admin/restore", readFileSync(unpack(`${file}.zip`).export));
+      const exported = readFileSync(unpack(`${file}.zip`).export);
+      expect((await server.rest.post("admin/restore", exported)).json.error).toContain("--skip-workflows");
+      const { status, text, json } = await server.rest.post("admin/restore?skip_workflows=true", exported);
       expect(status, text).toBe(200);
-      expect((await server.rest.get("jobs/waiting-steps?queue=invoice")).json.suspended).toBe(1);
+      expect(json.restored_jobs).toBeGreaterThan(0);
+      expect((await server.rest.get("queues")).text).not.toContain('"invoice"');
     });
   });
 

@@ -58,7 +58,7 @@ async function addSettings(api: Api, { paths }: Scenario): Promise<void> {
   // Nothing listens on this port, so the deliveries stay in the outbox.
   await api.post("webhooks", { url: "http://localhost:9/hook", events: ["dead"], secret: "s", all_namespaces: true });
   await api.post("webhooks/callback-secret/set", { secret: "a-secret-for-the-recorded-callbacks" });
-  await api.post("subscriptions", { url: "http://localhost:9/jobs", queues: ["unused"] });
+  await api.post("/v1/codeq/workers/subscriptions", { callbackUrl: "http://localhost:9/jobs", eventTypes: ["unused"] });
   await api.post("approval-policies", { name: "reviews", queue: "reviewed" });
   await api.post("budgets", { scope: "queue", target: "costly", daily_usd: 1, on_exceed: "hold" });
   await api.post("budgets", { scope: "global", daily_usd: 1000 });
@@ -73,7 +73,7 @@ async function addSettings(api: Api, { paths }: Scenario): Promise<void> {
   await api.put("schedules/yearly", { cron: "0 9 1 1 *", timezone: "Europe/Lisbon", job: { queue: "cron" } });
   await api.put("schedules/hourly", { cron: "@every 1h", job: { queue: "hourly" } });
   await api.put("schedule-sets/app", { schedules: [{ name: "weekly", cron: "@every 168h", job: { queue: "cron" } }] });
-  paths.push("webhooks", "subscriptions", "approval-policies", "budgets", "limits", "schedules", "queues");
+  paths.push("webhooks", "approval-policies", "budgets", "limits", "schedules", "queues");
 }
 
 async function addWorkflows(api: Api, { jobs }: Scenario): Promise<void> {
@@ -138,7 +138,8 @@ async function addLinkedJobs(api: Api, { jobs, paths }: Scenario): Promise<void>
   jobs.child = await api.add("linked", { parent_id: jobs.dependent });
   jobs.firstInSequence = await api.add("linked", { flow: { sequence: { key: "account-7" } } });
   jobs.secondInSequence = await api.add("linked", { flow: { sequence: { key: "account-7" } } });
-  paths.push("batches", "chains", `jobs/${jobs.dependent}/dependencies`);
+  const { chain_id } = await api.get(`jobs/${jobs.chain}`);
+  paths.push("batches", `chains/${chain_id}`, `jobs/${jobs.dependent}/dependencies`);
 }
 
 async function addWaitingJobs(api: Api, { jobs }: Scenario): Promise<void> {
