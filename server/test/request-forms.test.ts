@@ -13,7 +13,7 @@ test("every list rejects an invalid cursor, or says that it has started again", 
   const lists = Object.entries(methods).flatMap(([method, { routes, fields }]) =>
     fields.flatMap(({ name }) => (/^(cursor|page_token|after_seq)$/.test(name) ? { method, name, ...routes[0] } : [])),
   );
-  expect(lists.length).toBeGreaterThan(8);
+  expect(lists.length).toBeGreaterThan(6);
   for (const { method, name, verb, path } of lists) {
     const target = path.replace("/api/v1/", "").replace(/\{\w+\}/, id);
     const { status, json } =

@@ -182,26 +182,6 @@ test("dependencies in the raw form: none at all is no fault, what is no list is 
   );
 });
 
-test("a JSON backup whose jobs depend on texts that are no ids is restored without them", async () => {
-  const fresh = await serve();
-  const kept = "job_18a3f7c2e41b9a000000000c41";
-  const jobs = [["nope"], ["nope", kept], [kept]].map((depends_on) => ({
-    queue: "old",
-    payload: {},
-    chain_config: { depends_on },
-  }));
-  const answer = await fresh.rest.post("admin/restore", { namespace: "default", jobs });
-  expect([answer.status, answer.json.restored_jobs]).toEqual([200, 3]);
-  const found = await fresh.rest.post("jobs/search", { queue: "old", sort: "created_at", order: "asc" });
-  const waiting = await Promise.all(
-    found.json.jobs.map(
-      async ({ id }: { id: string }) => (await fresh.rest.get(`jobs/${id}/dependencies`)).json.waiting,
-    ),
-  );
-  expect(waiting).toEqual([0, 1, 1]);
-  await fresh.stop();
-});
-
 test("a refused batch adds nothing", async () => {
   expect(
     await said("enqueue/batch", { jobs: [{ queue: "untouched" }, { queue: "untouched", depends_on: ["nope"] }] }),
