@@ -346,3 +346,19 @@ it.each(workflows)("a file with %s adds nothing, unless workflows are skipped", 
   const skipping = await target.post("admin/restore?skip_workflows=true", text);
   expect(skipping.json).toMatchObject({ restored_jobs: 501, skipped_workflow_jobs: count });
 });
+
+it.each([
+  ["no limit", {}, "other", 200],
+  ["a cost limit", { agent: { max_cost_usd: 5 } }, "other", 400],
+  ["a budget for its queue", {}, "parent", 400],
+])("the child of a job with %s is imported only if it would escape nothing", async (_, options, budgeted, status) => {
+  const { source, target } = await servers();
+  await source.post("budgets", { scope: "queue", target: budgeted, daily_usd: 5 });
+  await source.add("parent", options);
+  const { job_id, fence } = await source.take("parent", 60);
+  await source.post(`jobs/${job_id}/commit`, { fence, jobs: [{ queue: "child" }] });
+  const response = await target.post(`admin/restore${unfinished}`, (await exported(source)).text);
+  expect(response.status).toBe(status);
+  if (status === 400) expect(response.json.error).toMatch(/cost limit or a budget of its parent.*corvo restore/);
+  else expect(response.json.restored_jobs).toBe(1);
+});

@@ -179,7 +179,7 @@ async function* archivedJobs(
   } while (wanted !== undefined);
 }
 
-function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosition" | "usesWorkflow">): string {
+function jobText(job: JobRecord, reads: Reads): string {
   const json = (bytes: Uint8Array | undefined): string =>
     bytes === undefined || bytes.length === 0 ? "null" : decodeUtf8(bytes).trim();
   const hold = job.holds.at(0);
@@ -202,10 +202,11 @@ function jobText(job: JobRecord, reads: Pick<Reads, "stillWaits" | "sequencePosi
     unmet_dependencies: unmetDependencies(job, reads),
     sequence_position: reads.sequencePosition(job),
     hold_reason: hold && (hold.reason || "the job was held when it was exported"),
-    // These three fields tell an import that the job is part of a workflow, and must not run again as a plain job.
+    // These four fields tell an import that the job must not run again as a plain job.
     step_count: job.stepCount || undefined,
     parent_step: job.parentStep || undefined,
     workflow: reads.usesWorkflow(job) || undefined,
+    inherits_cost_limit: reads.inheritsCostLimit(job) || undefined,
     ...copiedOptionsToJson(job.request),
     agent: job.agent && {
       max_iterations: job.agent.maxIterations,

@@ -1,5 +1,5 @@
 // Plans an import: which jobs of the file are imported, and in which order. An import gives each job a new ID and no
-// history, so it cannot take a job that relies on its recorded steps or waits for another job.
+// history, so it cannot take a job that relies on its recorded steps or on another job.
 import { copiedOptions } from "@corvo/engine";
 import { type Clock, limits } from "@corvo/protocol";
 import { type BudgetPart, outOfBudget, rejected } from "@corvo/transport";
@@ -16,6 +16,7 @@ const jobFields = new Set([
   ...copiedOptions.map(({ name }) => name),
   ...["scheduled_at", "expire_at", "started_at", "step_count", "hold_reason", "parent_step", "workflow"],
   ...["parent_id", "batch_id", "chain_id", "chain_step", "chain_config", "unmet_dependencies", "sequence_position"],
+  "inherits_cost_limit",
 ]);
 const configFields = new Set(["steps", "on_failure", "on_exit", "depends_on"]);
 const flowFields = new Set(["sequence"]);
@@ -26,6 +27,7 @@ const finishedStates = ["completed", "dead", "cancelled"];
 export const obstacles = {
   steps: "has steps or signals",
   parentStep: "was started by a step of another job",
+  costLimit: "is under a cost limit or a budget of its parent",
   dependency: "has an unmet dependency",
   sequence: "waits for an earlier job of its sequence that is not imported",
 };
@@ -146,6 +148,7 @@ export class ImportPlan {
     if (fields.string("parent_step") !== "") return "parentStep";
     if (fields.int32("step_count") || fields.given("workflow") !== undefined) return "steps";
     if (job.expiresMs <= this.nowMs) return "expired";
+    if (fields.given("inherits_cost_limit") !== undefined) return "costLimit";
     return (await this.hasUnmetDependency(job)) ? "dependency" : "imported";
   }
 

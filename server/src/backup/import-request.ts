@@ -182,8 +182,7 @@ const texts = {
   batch: "imported without its batch, so the batch's callback will not run",
   chainStep: "has no chain_step, so its chain continues with the second step",
   chainOver: "imported without its chain, because the chain has finished or continues after a later job",
-  parent:
-    "parent_id still has the parent's old ID, and the job's cost no longer counts against the budgets and cost limits of its ancestors",
+  parent: "parent_id still has the parent's old ID",
   incomplete: "follow-up jobs that were created during the export may be missing",
   limited: "has a concurrency limit or a rate limit in the export, so it gets that limit here too",
   paused: "was paused in the export, so it is paused here too. Resume it to let its jobs run",

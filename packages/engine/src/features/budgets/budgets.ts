@@ -1,13 +1,14 @@
 // Stores budgets, and finds the ones that apply to a job. A budget covers all jobs, one queue or one tag, and belongs to
 // a namespace or to the whole server. If both have a budget for the same target, both apply.
 
+import { type Lineage, LineageSchema } from "@corvo/gen/corvo/internal/v1/job_pb.js";
 import { namespaceIn, type Refusal } from "@corvo/protocol";
 import { perCommand, perEngine } from "../../core/feature.js";
 import { tagWorkOfStep } from "../../core/limits.js";
 import { quotaExceeded } from "../../core/quotas.js";
 import type { State } from "../../core/state.js";
 import { defineTable, type RowIn } from "../../core/table.js";
-import { encodeUtf8 } from "../../core/tables/bytes.js";
+import { decode, encodeUtf8 } from "../../core/tables/bytes.js";
 import { noNamespace } from "../../core/tables/entities.js";
 import { readTags, tagKeyHash } from "../../core/tags.js";
 import { defaultNamespace, isOther } from "../../core/tenant.js";
@@ -143,16 +144,26 @@ export function tagBudgets(s: State, row: number): readonly BudgetRow[] {
   return found;
 }
 
-/** Returns the budgets that cover a job because of its tags or its ancestors, and not because of its own queue. */
-function personalBudgets(s: State, row: number): readonly BudgetRow[] {
-  const { queues, tags } = lineageOf(s, row);
-  if (queues.length === 0) return tagBudgets(s, row);
-  s.work.tagWork += (queues.length + tags.length) * tagWorkOfStep;
-  const inherited = ownersOf(s.queueOfJob(row).name).flatMap((namespace) => [
+/** Returns the budgets that cover a job in the queue with this full name because of its ancestors. */
+function inheritedBudgets(s: State, queue: string, { queues, tags }: Lineage): BudgetRow[] {
+  return ownersOf(queue).flatMap((namespace) => [
     ...queues.flatMap((target) => findBudget(s, { scope: "queue", target, namespace }) ?? []),
     ...tags.flatMap((target) => findBudget(s, { scope: "tag", target, namespace }) ?? []),
   ]);
-  return [...tagBudgets(s, row), ...inherited];
+}
+
+/** Reports whether an encoded lineage puts its job under a cost limit or a budget. */
+export function limitsCost(s: State, encoded: Uint8Array): boolean {
+  const lineage = decode(LineageSchema, encoded);
+  return lineage.maxCostNanos > 0 || inheritedBudgets(s, lineage.queues.at(-1) ?? "", lineage).length > 0;
+}
+
+/** Returns the budgets that cover a job because of its tags or its ancestors, and not because of its own queue. */
+function personalBudgets(s: State, row: number): readonly BudgetRow[] {
+  const lineage = lineageOf(s, row);
+  if (lineage.queues.length === 0) return tagBudgets(s, row);
+  s.work.tagWork += (lineage.queues.length + lineage.tags.length) * tagWorkOfStep;
+  return [...tagBudgets(s, row), ...inheritedBudgets(s, s.queueOfJob(row).name, lineage)];
 }
 
 /** Returns every budget that a job's cost counts against. */

@@ -47,6 +47,7 @@ import {
   findBudget,
   indexBudgets,
   isSpent,
+  limitsCost,
   nextMidnightMs,
   onExceedNames,
   removeBudget,
@@ -164,6 +165,8 @@ export const budgets = defineFeature({
             Math.max(nowMs, s.logTimeMs),
           ),
     spentTodayUsd: (s, _tenant, isWanted?: (queue: string) => boolean): number => usdOf(spentToday(s, isWanted)),
+    inheritsCostLimit: (s, _tenant, job: { lineage?: Uint8Array }): boolean =>
+      job.lineage !== undefined && limitsCost(s, job.lineage),
     usageSince,
     usageWalk: (s, _tenant, fromMs: number, by: UsageGrouping | undefined, isWanted?: (queue: string) => boolean) =>
       new UsageWalk(s, fromMs, by, isWanted),
