@@ -4,21 +4,24 @@ package corvo
 
 import (
 	"context"
+	"fmt"
+	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 func (c *Client) batchCallback(ctx context.Context, callback Payload) (*corvov1.BatchCallback, error) {
 	if callback == nil {
 		return &corvov1.BatchCallback{}, nil
 	}
-	job, options, err := followUp("callback", callback)
+	job, options, err := callbackJob(callback)
 	if err != nil {
 		return nil, err
 	}
 	return &corvov1.BatchCallback{
 		CallbackQueue: job.GetQueue(), CallbackPayloadJson: job.GetPayloadJson(), CallbackOptions: options,
-	}, c.requireFeatures(ctx, featuresOf(job))
+	}, c.checkVersion(ctx)
 }
 
 // Create creates an open batch and returns its ID. Enqueue jobs with [WithBatchID], and then call [Batches.Seal]. When
@@ -34,4 +37,29 @@ func (b *Batches) Create(ctx context.Context, callback Payload, options ...CallO
 	}
 	answer, err := call(ctx, b.c, b.c.rpc.batch.CreateBatch, request, options...)
 	return answer.GetBatchId(), err
+}
+
+// callbackJob converts the callback of a batch. It has the default options of its payload type, and it is an error if a
+// callback cannot have one of them.
+func callbackJob(payload Payload) (*corvov1.EnqueueRequest, *corvov1.JobOptions, error) {
+	job, err := Add(payload).request()
+	if err != nil {
+		return job, nil, nested("callback", err)
+	}
+	if mode := mergingMode(job.Flow); mode != "" {
+		return job, nil, invalid("callback.flow.sequence.mode", fmt.Sprintf(
+			"cannot be %s for a batch callback; use the mode append or cancel for %T", mode, payload))
+	}
+	options := new(corvov1.JobOptions)
+	target := options.ProtoReflect()
+	job.ProtoReflect().Range(func(given protoreflect.FieldDescriptor, value protoreflect.Value) bool {
+		if option := target.Descriptor().Fields().ByName(given.Name()); option != nil {
+			target.Set(option, value)
+		} else if given.Number() != queueField && given.Number() != payloadField {
+			err = invalid("callback."+strings.TrimSuffix(string(given.Name()), "_json"), fmt.Sprintf(
+				"cannot be set for a batch callback; remove it from the Defaults method of %T", payload))
+		}
+		return err == nil
+	})
+	return job, options, err
 }

@@ -37,7 +37,7 @@ type Client struct {
 	servers   *servers
 	waiters   *jobWaiters
 	enqueuer  *enqueuer
-	features  *featureCache
+	version   *versionCheck
 	backoff   backoff
 	life      context.Context // ends when the client is closed
 	end       context.CancelCauseFunc
@@ -74,7 +74,7 @@ func Connect(options ...ClientOption) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{o: o, servers: servers, features: newFeatureCache(), backoff: o.backoff}
+	c := &Client{o: o, servers: servers, version: &versionCheck{lookup: make(chan struct{}, 1)}, backoff: o.backoff}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	if c.connector, err = newConnector(c.life, o); err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
+	compatible "corvo.dev/corvo/client"
 )
 
 func TestConnectRefusesOptions(t *testing.T) {
@@ -30,8 +31,9 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 	must(t, err)
 	for field, options := range map[string][]corvo.EnqueueOption{
 		"max_attempts": {corvo.WithMaxAttempts(-1)}, "delay": {corvo.WithDelay(400 * 24 * time.Hour)},
-		"unique_key": {corvo.WithUniqueKey(strings.Repeat("k", 256))}, "chain.then": {corvo.WithChain(corvo.Chain{})},
-		"checkpoint": {corvo.WithCheckpoint(func() {})}, "priority": {corvo.WithPriority(corvo.LowPriority(10))},
+		"unique_key":  {corvo.WithUniqueKey(strings.Repeat("k", 256))},
+		"chain.steps": {compatible.WithChain(nil, "", "")},
+		"checkpoint":  {corvo.WithCheckpoint(func() {})}, "priority": {corvo.WithPriority(corvo.LowPriority(10))},
 		"parent_id": {corvo.WithParentID("\xff")},
 	} {
 		_, err := client.Enqueue(within(t), corvo.To("q", 1), options...)
@@ -169,9 +171,9 @@ func TestBatchChainAndChildren(t *testing.T) {
 		t.Fatal(batch, err)
 	}
 
-	first, err := client.Enqueue(ctx, corvo.To(queue, "one"), corvo.WithChain(corvo.Chain{
-		Then: []corvo.Payload{corvo.To(queue, map[string]int{"n": 2})}, OnExit: corvo.To(queue, nil),
-	}))
+	first, err := client.Enqueue(ctx, corvo.To(queue, "one"), compatible.WithChain(
+		[]compatible.ChainStep{{Queue: queue}, {Queue: queue, Payload: map[string]int{"n": 2}}}, "", queue,
+	))
 	must(t, err)
 	job, err := client.Finished(ctx, first.ID)
 	must(t, err)

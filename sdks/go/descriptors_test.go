@@ -32,10 +32,11 @@ var notOffered = map[string][]string{
 	},
 	"the server does not store it": {"AckRequest.trace_json", "AckRequest.exit_reason"},
 	"the server sets it":           {"OutputEntry.seq", "OutputEntry.at", "OutputEntry.attempt", "OutputEntry.state"},
-	"it is for the dashboard, the command line or importers": {
+	"it is for the dashboard or the command line": {
 		"ListQueuesRequest.trend", "GetQueueRequest.trend", "SearchJobsRequest.why", "DeleteApiKeyRequest.by_name",
-		"EnqueueRequest.ending", "DeclareSchedulesRequest.take_over", "ListQueuesRequest.pattern",
+		"DeclareSchedulesRequest.take_over", "ListQueuesRequest.pattern",
 	},
+	"only package client creates chains":            {"EnqueueRequest.chain"},
 	"a worker sets it for a job with steps":         {"ReleaseRequest.between_steps"},
 	"only a worker fetches by a pattern":            {"FetchBatchRequest.pattern"},
 	"a worker has a single queue set":               {"QueueSelector.exclude"},

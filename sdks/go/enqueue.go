@@ -152,11 +152,13 @@ func (c *Client) EnqueueBatch(
 	return batchID, added, err
 }
 
-// requests converts jobs and adds the caller's trace context. It fails if the server would ignore one of their options.
+// requests converts jobs and adds the caller's trace context. It fails if the server is too old for them.
 func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.EnqueueRequest, error) {
+	if len(jobs) == 0 {
+		return nil, nil
+	}
 	requests := make([]*corvov1.EnqueueRequest, len(jobs))
 	trace := c.traceparent(ctx)
-	var needed featureSet
 	for i, job := range jobs {
 		request, err := job.request()
 		if err != nil {
@@ -166,9 +168,8 @@ func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.Enqueu
 			request.Traceparent = trace
 		}
 		requests[i] = request
-		needed |= featuresOf(request)
 	}
-	return requests, c.requireFeatures(ctx, needed)
+	return requests, c.checkVersion(ctx)
 }
 
 // traceparent returns the caller's trace context, or an empty string.

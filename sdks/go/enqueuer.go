@@ -60,6 +60,9 @@ type enqueueGroup struct {
 func (e *enqueuer) enqueue(ctx context.Context, item []byte) (Enqueued, error) {
 	ctx, cancel := e.client.withTimeLimit(ctx)
 	defer cancel()
+	if err := e.client.checkVersion(ctx); err != nil {
+		return Enqueued{}, err
+	}
 	for try := 1; ; try++ {
 		added, err := e.submit(ctx, &enqueueCall{item: item})
 		if err == nil {

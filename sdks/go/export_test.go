@@ -86,3 +86,9 @@ func (w *Worker) Introduce(ctx context.Context) {
 
 // Stopping is closed by Stop.
 func (w *Worker) Stopping() <-chan struct{} { return w.stopping.Done() }
+
+// SkipVersionCheck makes an enqueue the client's first request.
+func (c *Client) SkipVersionCheck() *Client {
+	c.version.passed.Store(true)
+	return c
+}

@@ -83,6 +83,10 @@ func (fakeServer) Release(context.Context, *rpc.Request[corvov1.ReleaseRequest])
 	return rpc.NewResponse(new(corvov1.ReleaseResponse)), nil
 }
 
+func (fakeServer) GetServerInfo(context.Context, *rpc.Request[corvov1.GetServerInfoRequest]) (*rpc.Response[corvov1.GetServerInfoResponse], error) {
+	return rpc.NewResponse(&corvov1.GetServerInfoResponse{Features: []string{"flow"}}), nil
+}
+
 func fakeHandler(answer func(*frame) *frameAnswer) http.Handler {
 	s := fakeServer{answer: answer}
 	return s.serve(s)

@@ -10,16 +10,12 @@ import (
 	"net/http"
 	"reflect"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	rpc "connectrpc.com/connect"
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/corvotest"
-	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/servertest"
 	"corvo.dev/corvo/outbox"
 )
@@ -94,7 +90,6 @@ func TestInvalidFlowOptionsNameTheirField(t *testing.T) {
 		{"flow.sequence.max_delay", corvo.WithSequence(corvo.Sequence{Key: "k", MaxDelay: time.Second})},
 		{"payload", corvo.WithSequence(corvo.Sequence{Key: "k", Mode: corvo.SequenceModeCollect, Size: 2})},
 		{"unique_key", corvo.WithOptions(replace, corvo.WithUniqueKey("u"))},
-		{"chain.then[0].flow.sequence.mode", corvo.WithChain(corvo.Chain{Then: []corvo.Payload{click{Org: "a"}}})},
 		{"time_limit", corvo.WithTimeLimit(25 * time.Hour)},
 	} {
 		_, _, err := outbox.Row(corvo.To("q", 1), c.option)
@@ -163,84 +158,6 @@ func TestTheServerAcceptsAnOutboxRowWithAFlow(t *testing.T) {
 	limits := []corvo.LimitUse{{Name: "outbox", Key: "k", Cost: 2}}
 	expectEqual(t, job.Flow, &corvo.Flow{Group: "g", Limits: limits, Sequence: &sequence})
 	expectEqual(t, job.TimeLimit, time.Hour)
-}
-
-// oldServer lists no features until it is upgraded, and counts how often it is asked.
-type oldServer struct {
-	fakeServer
-	isUpgraded atomic.Bool
-	lookups    atomic.Int64
-}
-
-func (s *oldServer) GetServerInfo(
-	context.Context, *rpc.Request[corvov1.GetServerInfoRequest],
-) (*rpc.Response[corvov1.GetServerInfoResponse], error) {
-	s.lookups.Add(1)
-	info := new(corvov1.GetServerInfoResponse)
-	if s.isUpgraded.Load() {
-		info.Features = []string{"flow"}
-	}
-	return rpc.NewResponse(info), nil
-}
-
-func TestNoCallSendsAnOptionThatTheServerWouldIgnore(t *testing.T) {
-	server := new(oldServer)
-	server.answer = func(f *frame) *frameAnswer {
-		if len(f.Enqueues) == 0 {
-			return nil
-		}
-		if !server.isUpgraded.Load() {
-			t.Error("a job was sent")
-		}
-		answer := new(frameAnswer)
-		for range f.Enqueues {
-			answer.EnqueuedJobIds = append(answer.EnqueuedJobIds, "job")
-			answer.EnqueueOutcomes = append(answer.EnqueueOutcomes, corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_PENDING)
-		}
-		return answer
-	}
-	client, ctx := connectToHandler(t, server.serve(server)), within(t)
-	plain, doc := corvo.To("q", nil), summary{"acme", 1}
-	expect := func(field string, err error) {
-		t.Helper()
-		var rejected *corvo.Error
-		if !errors.As(err, &rejected) || rejected.Reason != corvo.Unsupported || rejected.Field != field {
-			t.Errorf("got %v", err)
-		}
-	}
-	_, err := client.Enqueue(ctx, doc)
-	expect("flow", err)
-	_, err = client.Enqueue(ctx, plain, corvo.WithChain(corvo.Chain{Then: []corvo.Payload{plain}, OnExit: doc}))
-	expect("flow", err)
-	_, _, err = client.EnqueueBatch(ctx, []corvo.NewJob{corvo.Add(plain)}, doc)
-	expect("flow", err)
-	_, err = client.EnqueueMany(ctx, corvo.Add(plain), corvo.Add(timed{}))
-	expect("time_limit_ms", err)
-	_, err = client.Batches.Create(ctx, timed{})
-	expect("time_limit_ms", err)
-	_, err = client.Schedules.Put(ctx, "s", "@daily", timed{}, corvo.Schedule{})
-	expect("time_limit_ms", err)
-	_, err = client.Commit(ctx, "job", 1, corvo.Commit{Jobs: []corvo.NewJob{corvo.Add(timed{})}})
-	expect("time_limit_ms", err)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithScheduleSet("app"))
-	corvo.Handle(worker, func(context.Context, *corvo.Job[timed]) error { return nil },
-		corvo.WithSchedule("s", "@daily", timed{}, corvo.Schedule{}))
-	expect("time_limit_ms", worker.Run(ctx))
-
-	server.isUpgraded.Store(true)
-	server.lookups.Store(0)
-	var calls sync.WaitGroup
-	for range 20 {
-		calls.Add(1)
-		go func() {
-			defer calls.Done()
-			if _, err := client.Enqueue(ctx, doc); err != nil {
-				t.Error(err)
-			}
-		}()
-	}
-	calls.Wait()
-	expectEqual(t, server.lookups.Load(), int64(1))
 }
 
 func TestWorkShowsChargesPausesAndTimeLimits(t *testing.T) {

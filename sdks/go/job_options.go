@@ -4,18 +4,14 @@ package corvo
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"math"
-	"reflect"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"google.golang.org/protobuf/reflect/protoreflect"
+	"corvo.dev/corvo/internal/jobs"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -33,6 +29,9 @@ func (set jobOption) applyToJob(job *corvov1.EnqueueRequest) error { return set(
 func WithOptions(options ...EnqueueOption) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		for _, option := range options {
+			if editor, ok := option.(jobs.Editor); ok {
+				option = jobOption(editor.EditJob)
+			}
 			if err := option.applyToJob(job); err != nil {
 				return err
 			}
@@ -330,123 +329,6 @@ func WithAgent(limits Agent) EnqueueOption {
 		}
 		return span("agent.iteration_timeout", limits.IterationTimeout)
 	})
-}
-
-// Chain lists the jobs that follow a job. The server enqueues each of them when the previous job has completed. Its
-// payload must be a JSON object, and the server adds the fields previous_job_id and previous_result to it. To receive
-// them, declare them in your struct, and leave them at their zero values.
-type Chain struct {
-	// Then lists the 1 to 999 jobs after the first.
-	Then []Payload
-	// OnFailure is an optional job to enqueue if a job of the chain is dead. The server adds failed_job_id, failed_step and error to
-	// its payload.
-	OnFailure Payload
-	// OnExit is an optional job to enqueue after the last job has completed, or after a job has called
-	// [Delivery.ExitChain].
-	OnExit Payload
-}
-
-// WithChain makes the job the first job of a chain.
-func WithChain(chain Chain) EnqueueOption {
-	return jobOption(func(job *corvov1.EnqueueRequest) error {
-		if len(chain.Then) == 0 || len(chain.Then) > 999 {
-			return invalid("chain.then", fmt.Sprintf("must have 1 to 999 steps, not %d", len(chain.Then)))
-		}
-		wire := &corvov1.Chain{Steps: []*corvov1.ChainStep{{Queue: job.Queue}}}
-		for i, payload := range chain.Then {
-			step, err := chainStep(fmt.Sprintf("chain.then[%d]", i), payload, addedAfterSuccess)
-			if err != nil {
-				return err
-			}
-			wire.Steps = append(wire.Steps, step)
-		}
-		var err error
-		if wire.OnFailure, err = chainStep("chain.on_failure", chain.OnFailure, addedAfterFailure); err != nil {
-			return err
-		}
-		wire.OnExit, err = chainStep("chain.on_exit", chain.OnExit, addedAfterSuccess)
-		job.Chain = wire
-		return err
-	})
-}
-
-// The server adds these fields to the payload of a chain step, unless the payload already has them.
-var (
-	addedAfterSuccess = []string{"previous_job_id", "previous_result"}
-	addedAfterFailure = []string{"failed_job_id", "failed_step", "error"}
-)
-
-func chainStep(field string, payload Payload, added []string) (*corvov1.ChainStep, error) {
-	if payload == nil {
-		return nil, nil
-	}
-	job, options, err := followUp(field, payload)
-	if err != nil {
-		return nil, err
-	}
-	text := job.PayloadJson
-	if isObject(text) {
-		text, err = withoutZeroFields(text, payload, added)
-	} else if text != "" && text != "null" {
-		err = invalid(field+".payload", "must be a JSON object, because the server adds fields to it; use a struct or a map")
-	}
-	return &corvov1.ChainStep{Queue: job.Queue, PayloadJson: text, Options: options}, err
-}
-
-// withoutZeroFields removes the named fields from the JSON of a struct if they have their zero values. A struct declares
-// them to receive the server's values, which its zero values would hide.
-func withoutZeroFields(text string, payload any, names []string) (string, error) {
-	if a, ok := payload.(addressed); ok {
-		payload = a.value
-	}
-	value := reflect.Indirect(reflect.ValueOf(payload))
-	if value.Kind() != reflect.Struct {
-		return text, nil
-	}
-	var fields map[string]json.RawMessage
-	for _, field := range reflect.VisibleFields(value.Type()) {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		name = cmp.Or(name, field.Name)
-		// encoding/json ignores the case of names when it decodes them.
-		if part, err := value.FieldByIndexErr(field.Index); err != nil || !part.IsZero() || !slices.Contains(names, strings.ToLower(name)) {
-			continue
-		}
-		if fields == nil {
-			if err := unmarshal(text, &fields); err != nil {
-				return "", err
-			}
-		}
-		delete(fields, name)
-	}
-	if fields == nil {
-		return text, nil
-	}
-	return jsonText("payload", fields)
-}
-
-// followUp converts a job that the server adds later, as a step of a chain or the callback of a batch. It has the default
-// options of its payload type, and it is an error if such a job cannot have one of them.
-func followUp(field string, payload Payload) (*corvov1.EnqueueRequest, *corvov1.JobOptions, error) {
-	job, err := Add(payload).request()
-	if err != nil {
-		return job, nil, nested(field, err)
-	}
-	if mode := mergingMode(job.Flow); mode != "" {
-		return job, nil, invalid(field+".flow.sequence.mode", fmt.Sprintf(
-			"cannot be %s for a chain step or a batch callback; use the mode append or cancel for %T", mode, payload))
-	}
-	options := new(corvov1.JobOptions)
-	target := options.ProtoReflect()
-	job.ProtoReflect().Range(func(given protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		if option := target.Descriptor().Fields().ByName(given.Name()); option != nil {
-			target.Set(option, value)
-		} else if given.Number() != queueField && given.Number() != payloadField {
-			err = invalid(field+"."+strings.TrimSuffix(string(given.Name()), "_json"), fmt.Sprintf(
-				"cannot be set for a chain step or a batch callback; remove it from the Defaults method of %T", payload))
-		}
-		return err == nil
-	})
-	return job, options, err
 }
 
 const longest = 366 * 24 * time.Hour

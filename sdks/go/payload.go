@@ -26,7 +26,7 @@ import (
 //	func (Mail) Queue() string { return "mail" }
 //
 // To set default options for all jobs of a type, give it the method Defaults() []corvo.EnqueueOption. Options in a call
-// override the defaults. The defaults also apply when the job is a step of a [Chain] or the callback of a batch. The method
+// override the defaults. The defaults also apply when the job is the callback of a batch. The method
 // is called on each payload, so it can compute the job's group, limits and sequence from the payload's fields:
 //
 //	func (d Doc) Defaults() []corvo.EnqueueOption {

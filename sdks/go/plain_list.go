@@ -3,6 +3,7 @@ package corvo
 // This file encodes jobs without options directly as bytes, which takes about a tenth of the CPU time of building messages.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -39,6 +40,9 @@ func (c *Client) enqueuePlain(ctx context.Context, jobs []NewJob, requestID stri
 	}
 	if cap(list) <= listBufferBytesMax {
 		*buffer = list
+	}
+	if err := c.checkVersion(ctx); err != nil {
+		return nil, true, cmp.Or(wrongRawJSON(jobs), err)
 	}
 	request := &corvov1.EnqueueBatchRequest{RequestId: requestID}
 	request.ProtoReflect().SetUnknown(list) // each try copies them before it returns

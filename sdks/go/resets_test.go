@@ -85,7 +85,7 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 			},
 			"Delete": func(c *corvo.Client) error { return c.Delete(within(t), "job_1") },
 		} {
-			err := do(connectTo(t, serveFrames(t, answer), corvo.WithTries(1)))
+			err := do(connectTo(t, serveFrames(t, answer), corvo.WithTries(1)).SkipVersionCheck())
 			if e := new(corvo.Error); !errors.As(err, &e) || e.Reason != corvo.Unavailable || !e.OutcomeUnknown() {
 				t.Errorf("%s, %s: %s, %v", name, call, e.Reason, err)
 			}
@@ -95,8 +95,8 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 	whole := func(s uint32) []byte { return slices.Concat(h2OK(s), h2Frame(h2Data, 1, s)) }
 	must(t, connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).Delete(within(t), "job_1"))
 	// Not for an enqueue, whose response is never empty.
-	_, one := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).Enqueue(within(t), corvo.To("q", 1))
-	_, many := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).EnqueueMany(within(t), corvo.Add(corvo.To("q", 1)))
+	_, one := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).SkipVersionCheck().Enqueue(within(t), corvo.To("q", 1))
+	_, many := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).SkipVersionCheck().EnqueueMany(within(t), corvo.Add(corvo.To("q", 1)))
 	for _, err := range []error{one, many} {
 		if e := new(corvo.Error); !errors.As(err, &e) || !e.OutcomeUnknown() {
 			t.Error("an empty response:", err)

@@ -68,10 +68,8 @@ func (w *Worker) declareSchedules() {
 }
 
 func (w *Worker) declare() (*corvov1.DeclareSchedulesResponse, error) {
-	for _, schedule := range w.schedules {
-		if err := w.client.requireFeatures(w.stopping, featuresOf(schedule.Job)); err != nil {
-			return nil, err
-		}
+	if err := w.client.checkVersion(w.stopping); err != nil {
+		return nil, err
 	}
 	request := &corvov1.DeclareSchedulesRequest{Name: *w.o.scheduleSet, Schedules: w.schedules, AllowEmpty: true}
 	return call(w.stopping, w.client, w.client.rpc.schedule.DeclareSchedules, request)

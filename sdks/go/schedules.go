@@ -37,7 +37,7 @@ func (s *Schedules) Put(
 ) (replaced bool, err error) {
 	request, err := scheduleRequest(name, cron, payload, schedule)
 	if err == nil {
-		err = s.c.requireFeatures(ctx, featuresOf(request.Job))
+		err = s.c.checkVersion(ctx)
 	}
 	if err != nil {
 		return false, err

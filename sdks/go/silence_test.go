@@ -48,7 +48,7 @@ func frozenNode(t *testing.T) string {
 }
 
 func enqueuedAt(t *testing.T, urls string) string {
-	client := connectTo(t, urls, corvo.WithPing(time.Hour, time.Hour))
+	client := connectTo(t, urls, corvo.WithPing(time.Hour, time.Hour)).SkipVersionCheck()
 	added, err := client.Enqueue(t.Context(), corvo.To("q", 1))
 	must(t, err)
 	return added.ID

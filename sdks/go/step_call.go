@@ -64,7 +64,7 @@ func (o callOption) applyToJob(*corvov1.EnqueueRequest) error {
 }
 
 // Start enqueues a child job once, and returns without waiting for it. The child is cancelled if its parent finishes first.
-// It is always a new job, so it cannot have a unique key, an idempotency key, dependencies, a chain or a batch.
+// It is always a new job, so it cannot have a unique key, an idempotency key, dependencies or a batch.
 // A replay must pass the same payload, unless you set [WithPayloadMayVary].
 func Start[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (*Child[R], error) {
 	return startChild[R](ctx, name, payload, options, false)

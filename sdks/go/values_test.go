@@ -107,25 +107,17 @@ func (withDefaults) MarshalJSON() ([]byte, error)      { return []byte("{}"), ni
 func (w withDefaults) Queue() string                   { return w.queue }
 func (w withDefaults) Defaults() []corvo.EnqueueOption { return w.options }
 
-func TestDefaultsHoldForChainStepsAndBatchCallbacks(t *testing.T) {
+func TestDefaultsHoldForBatchCallbacks(t *testing.T) {
 	client, queue := connect(t)
 	ctx := within(t)
 	later := withDefaults{queue + "-later", []corvo.EnqueueOption{corvo.WithMaxAttempts(9), corvo.WithPriority(corvo.High)}}
-	chain := corvo.WithChain(corvo.Chain{Then: []corvo.Payload{later}})
-	_, _, err := client.EnqueueBatch(ctx, []corvo.NewJob{corvo.Add(corvo.To(queue, 1), chain)}, later)
+	_, added, err := client.EnqueueBatch(ctx, []corvo.NewJob{corvo.Add(corvo.To(queue, 1))}, later)
 	must(t, err)
-	first, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{queue}})
+	cancelJob(t, client, added[0].ID)
+	fetched, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{later.queue}})
 	must(t, err)
-	_, err = client.Ack(ctx, first[0].ID, corvo.AckOptions{Fence: first[0].Fence})
-	must(t, err)
-	for range 2 { // the step and the callback
-		fetched, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{later.queue}})
-		must(t, err)
-		if job, err := client.Job(ctx, fetched[0].ID); err != nil || job.MaxAttempts != 9 || job.Priority != corvo.High {
-			t.Errorf("%+v, %v", job, err)
-		}
-		_, err = client.Ack(ctx, fetched[0].ID, corvo.AckOptions{Fence: fetched[0].Fence}) // the batch waits for its chain
-		must(t, err)
+	if job, err := client.Job(ctx, fetched[0].ID); err != nil || job.MaxAttempts != 9 || job.Priority != corvo.High {
+		t.Errorf("%+v, %v", job, err)
 	}
 	_, err = client.Batches.Create(ctx, withDefaults{queue, []corvo.EnqueueOption{corvo.WithUniqueKey("k")}})
 	if refused := new(corvo.Error); !errors.As(err, &refused) || refused.Field != "callback.unique_key" {
@@ -203,28 +195,6 @@ func TestInvalidArgumentsAreRejectedByName(t *testing.T) {
 		if known := new(corvo.Error); !errors.As(err, &known) || known.Field != field {
 			t.Errorf("%s: %v", field, err)
 		}
-	}
-}
-
-func TestZeroValuesDoNotHideWhatAChainAdds(t *testing.T) {
-	type step struct {
-		ID       int64
-		Previous string `json:"previous_result"`
-	}
-	client, queue := connect(t)
-	received := make(chan step, 2)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
-	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[step]) error {
-		received <- job.Payload
-		return job.SetResult("first")
-	})
-	start(t, worker)
-	chain := corvo.Chain{Then: []corvo.Payload{corvo.To(queue, step{ID: 1<<53 + 1})}}
-	_, err := client.Enqueue(within(t), corvo.To(queue, nil), corvo.WithChain(chain))
-	must(t, err)
-	<-received
-	if second := <-received; second != (step{1<<53 + 1, "first"}) {
-		t.Errorf("%+v", second)
 	}
 }
 

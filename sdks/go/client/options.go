@@ -1,11 +1,15 @@
 package client
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"corvo.dev/corvo"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/convert"
 )
 
 // EnqueueOption is an option of a job.
@@ -81,19 +85,40 @@ func WithAgent(agent Agent) EnqueueOption { return corvo.WithAgent(agent) }
 // WithChain makes the job the first of these steps. onFailure names the queue of the job that is added if a step dies, and
 // onExit that of the end of the chain; "": none.
 func WithChain(steps []ChainStep, onFailure, onExit string) EnqueueOption {
-	var chain corvo.Chain
-	for i, step := range steps {
-		if i > 0 { // the first is the job itself
-			chain.Then = append(chain.Then, corvo.To(step.Queue, bridge.Lenient(step.Payload)))
+	return corvo.WithOptions(chain{steps: slices.Clone(steps), onFailure: onFailure, onExit: onExit})
+}
+
+// chain is a jobs.Editor, because package corvo has no option for chains.
+type chain struct {
+	corvo.EnqueueOption
+	steps             []ChainStep
+	onFailure, onExit string
+}
+
+func (c chain) EditJob(job *corvov1.EnqueueRequest) error {
+	if len(c.steps) < 2 || len(c.steps) > 1000 {
+		return bridge.Invalid("chain.steps", fmt.Sprintf("must have 2 to 1000 steps, not %d", len(c.steps)))
+	}
+	check := new(convert.Check)
+	later := func(queue string, payload any) *corvov1.ChainStep {
+		text := check.JSON("chain.steps.payload", bridge.Lenient(payload))
+		if text != "" && text != "null" && !strings.HasPrefix(strings.TrimSpace(text), "{") {
+			check.Report(bridge.Invalid("chain.steps.payload", "must be a JSON object, because the server adds fields to it; use a struct or a map"))
 		}
+		options := &corvov1.JobOptions{RetryBackoff: string(corvo.EqualJitter)}
+		return &corvov1.ChainStep{Queue: check.Queue(queue), PayloadJson: text, Options: options}
 	}
-	if onFailure != "" {
-		chain.OnFailure = corvo.To(onFailure, nil)
+	job.Chain = &corvov1.Chain{Steps: []*corvov1.ChainStep{{Queue: job.Queue}}} // the first is the job itself
+	for _, step := range c.steps[1:] {
+		job.Chain.Steps = append(job.Chain.Steps, later(step.Queue, step.Payload))
 	}
-	if onExit != "" {
-		chain.OnExit = corvo.To(onExit, nil)
+	if c.onFailure != "" {
+		job.Chain.OnFailure = later(c.onFailure, nil)
 	}
-	return corvo.WithChain(chain)
+	if c.onExit != "" {
+		job.Chain.OnExit = later(c.onExit, nil)
+	}
+	return check.Err
 }
 
 // all is several options in one.

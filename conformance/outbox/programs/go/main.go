@@ -62,7 +62,6 @@ func useOptions(db *sql.DB) {
 		corvo.WithScheduledAt(time.Date(2040, 1, 2, 3, 4, 5, 678e6, time.UTC)), corvo.WithExpireAfter(time.Minute),
 		corvo.WithUniqueKey("u"), corvo.WithUniquePeriod(5*time.Second),
 		corvo.WithTags(map[string]any{"a_json": "b"}), corvo.WithCheckpoint(map[string]int{"page": 2}),
-		corvo.WithChain(corvo.Chain{Then: []corvo.Payload{corvo.To("next", map[string]int{"n": 1})}, OnFailure: corvo.To("failed", nil)}),
 	)
 	payload := map[string]int64{"n": 1<<53 + 1}
 	must(must(corvo.Connect()).Enqueue(ctx, corvo.To("go.direct", payload), options))

@@ -72,8 +72,6 @@ func decode(name string, raw json.RawMessage, to reflect.Type) reflect.Value {
 		*into = &duration
 	case *any:
 		*into = value(raw)
-	case *corvo.Chain:
-		*into = parse[chainLinks](name, raw).sdk()
 	default:
 		if to.Kind() == reflect.Struct && to != reflect.TypeFor[time.Time]() {
 			for key, one := range parse[map[string]json.RawMessage](name, raw) {

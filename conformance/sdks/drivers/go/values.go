@@ -61,20 +61,6 @@ type newJob struct {
 	AbortAfterMs *float64
 }
 
-type chainLinks struct {
-	Then      []newJob
-	OnFailure *newJob
-	OnExit    *newJob
-}
-
-func (c chainLinks) sdk() corvo.Chain {
-	chain := corvo.Chain{OnFailure: step(c.OnFailure), OnExit: step(c.OnExit)}
-	for _, one := range c.Then {
-		chain.Then = append(chain.Then, step(&one))
-	}
-	return chain
-}
-
 // flowOptions is the option flow, which the SDK splits into several options.
 type flowOptions struct {
 	Group  *string

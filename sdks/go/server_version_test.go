@@ -1,0 +1,67 @@
+package corvo_test
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	rpc "connectrpc.com/connect"
+	"corvo.dev/corvo"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// oldServer lists no features until it is upgraded, and counts how often it is asked.
+type oldServer struct {
+	fakeServer
+	isUpgraded atomic.Bool
+	lookups    atomic.Int64
+}
+
+func (s *oldServer) GetServerInfo(
+	context.Context, *rpc.Request[corvov1.GetServerInfoRequest],
+) (*rpc.Response[corvov1.GetServerInfoResponse], error) {
+	s.lookups.Add(1)
+	info := new(corvov1.GetServerInfoResponse)
+	if s.isUpgraded.Load() {
+		info.Features = []string{"flow"}
+	}
+	return rpc.NewResponse(info), nil
+}
+
+func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
+	server := new(oldServer)
+	server.answer = func(f *frame) *frameAnswer {
+		if len(f.Enqueues) == 0 {
+			return nil
+		}
+		if !server.isUpgraded.Load() {
+			t.Error("a job was sent")
+		}
+		return addedByPayload(f)
+	}
+	client, ctx := connectToHandler(t, server.serve(server)), within(t)
+	job := corvo.To("q", 1)
+	// A shared case covers the other calls that create jobs.
+	_, err := client.Commit(ctx, "job", 1, corvo.Commit{Jobs: []corvo.NewJob{corvo.Add(job)}})
+	expectReason(t, err, corvo.Unsupported)
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithScheduleSet("app"))
+	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil },
+		corvo.WithSchedule("s", "@daily", job, corvo.Schedule{}))
+	expectReason(t, worker.Run(ctx), corvo.Unsupported)
+
+	server.isUpgraded.Store(true)
+	server.lookups.Store(0)
+	var calls sync.WaitGroup
+	for range 20 {
+		calls.Add(1)
+		go func() {
+			defer calls.Done()
+			if _, err := client.Enqueue(ctx, job); err != nil {
+				t.Error(err)
+			}
+		}()
+	}
+	calls.Wait()
+	expectEqual(t, server.lookups.Load(), int64(1))
+}
