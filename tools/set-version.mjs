@@ -14,7 +14,7 @@ const places = [
   // Other packages have their version behind their place, not behind their name.
   ["package-lock.json", /("@corvo\/[\w-]+": "|"name": "(?:@corvo\/[\w-]+|corvo)",\n +"version": ")\d[^"]*/g],
   ["go.mod", inGo],
-  ["sdks/go/transport.go", /(sdkVersion = ")\d[^"]*/g],
+  ["sdks/go/internal/transport/transport.go", /(SDKVersion = ")\d[^"]*/g],
   ["sdks/python/src/corvo/connection.py", /(SDK_VERSION = ")\d[^"]*/g],
   ["sdks/typescript/src/transport-options.ts", /(sdkVersion = ")\d[^"]*/g],
   ["packages/protocol/src/formats.ts", /(corvoVersion = ")\d[^"]*/g],

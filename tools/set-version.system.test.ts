@@ -16,7 +16,7 @@ test("another version reaches packages for each registry, the server and the Hel
       "sdks/typescript/package.json",
       "sdks/typescript/src/transport-options.ts",
       "sdks/go/go.mod",
-      "sdks/go/transport.go",
+      "sdks/go/internal/transport/transport.go",
       "sdks/python/src/corvo/connection.py",
       "packages/protocol/src/formats.ts",
       "server/src/util/version.ts",

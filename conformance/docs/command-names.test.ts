@@ -44,7 +44,7 @@ test("documentation and messages use the taught name of every command", () => {
       "proto/**/*.proto",
       "{server,packages/*,sdks/typescript}/src/**/*.{ts,tsx}",
       "sdks/python/src/**/*.py",
-      "sdks/go/*.go",
+      "sdks/go/{.,internal/*}/*.go",
     ],
     {
       cwd: root,

@@ -21,10 +21,10 @@ export interface Plant {
 export const plants: Readonly<Record<string, Plant>> = {
   "new-request-id": {
     sdk: "go",
-    file: "sdks/go/frames.go",
-    right: "response, err := c.rpc.frames.CallUnary(",
-    wrong: `f.RetryId = newRequestID()
-      response, err := c.rpc.frames.CallUnary(`,
+    file: "sdks/go/internal/transport/frames.go",
+    right: "response, err := c.frames.CallUnary(",
+    wrong: `f.RetryId = NewRequestID()
+      response, err := c.frames.CallUnary(`,
     noticedBy: "faults: a job is added once when it is stored and its answer is lost",
     why: /fetch: \.jobs is \[.*"payload":1.*"payload":1/,
   },

@@ -75,6 +75,6 @@ describe.concurrent.each(setups)("$group, shards: $shards", ({ drivers, shards }
 
 test("a bug is not planted in code that has changed", () => {
   const plant = { ...plants["new-request-id"], right: "a line that is gone" };
-  expect(() => writePatch(plant)).toThrow(/cannot be planted: sdks\/go\/frames.go has .* 0 times/);
+  expect(() => writePatch(plant)).toThrow(/cannot be planted: sdks\/go\/.*frames.go has .* 0 times/);
   expect(() => writePatch({ ...plant, right: "err" })).toThrow(/cannot be planted: .* \d\d+ times/);
 });

@@ -11,10 +11,99 @@ import (
 	"sync/atomic"
 	"time"
 
-	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"google.golang.org/protobuf/proto"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
+	"corvo.dev/corvo/internal/worker"
 )
+
+// attempt is the [worker.Attempt] of a delivery. It keeps these methods out of the public type.
+type attempt struct{ *Delivery }
+
+// acceptFor returns the function that creates the deliveries for a handler, which is nil for a queue without one.
+func (w *Worker) acceptFor(h *handler) worker.Accept {
+	return func(job *corvov1.FetchBatchJob) *worker.Job {
+		d := newDelivery(w.client, job)
+		d.worker, d.handler, d.leased.Attempt = w, h, attempt{d}
+		if h != nil {
+			d.leased.HandlerTimeout = h.timeout
+		}
+		return &d.leased
+	}
+}
+
+func (a attempt) Run(ctx context.Context) error { return a.worker.execute(ctx, a.Delivery) }
+func (a attempt) IsAcknowledged() bool          { return a.isAcknowledged() }
+func (a attempt) Lose()                         { a.worker.lose(a.Delivery) }
+
+func (a attempt) Finish(err error) worker.Ending {
+	end := endingOf(a.Delivery, err)
+	a.endContext(end)
+	return a.report(end)
+}
+
+func (a attempt) Renewed(said *corvov1.HeartbeatJobResponse) {
+	result := heartbeatResultOf(said)
+	a.renewed(result)
+	if result.Lost {
+		a.Lose()
+	} else if e := a.currentExecution(); e != nil {
+		e.refresh(said.StepsCursor)
+	}
+}
+
+func (a attempt) Expire() {
+	reason := handlerTimeout(a.handler.timeout)
+	a.worker.abandon(a.Delivery, reason, reason)
+}
+
+func (a attempt) GiveUp() {
+	a.worker.emit(WorkerEvent{Type: EventGivenUp, Job: a.Delivery, Err: Shutdown})
+	a.end(shuttingDown())
+}
+
+func (a attempt) CutOff() worker.Ending { return a.report(endingOf(a.Delivery, a.shutdownOutcome())) }
+
+func (a attempt) ReleaseUnstarted() {
+	a.worker.release(a.Delivery, &outcome{kind: outcomeRelease, isUnstarted: true})
+}
+
+// FailResult fails an attempt whose result the server has rejected. An invalid result ends the job, because another attempt
+// would repeat the handler's work and fail in the same way.
+func (a attempt) FailResult(why string, isInvalid bool) {
+	err := errors.New("the result was rejected: " + why)
+	if isInvalid {
+		err = Discard(err)
+	}
+	a.worker.fail(a.Delivery, outcomeOf(err))
+}
+
+// abandon cancels a handler that is still running, and finishes its attempt as if it had returned err.
+func (w *Worker) abandon(d *Delivery, reason *Error, err error) {
+	if w.inner.Detach(&d.leased) {
+		d.end(reason)
+		w.inner.WatchStuck(&d.leased, reason)
+		w.inner.Settle(&d.leased, d.report(endingOf(d, w.applyOnError(d, err))))
+	}
+}
+
+// lose stops the work on a job that no longer belongs to this worker. If the job has finished, the report of its outcome
+// finds that out by itself.
+func (w *Worker) lose(d *Delivery) { w.loseBecause(d, d.lossReason()) }
+
+func (w *Worker) loseBecause(d *Delivery, reason *Error) {
+	if d.isAcknowledged() || !w.inner.Drop(&d.leased) {
+		return
+	}
+	event := WorkerEvent{Type: EventLeaseLost, Job: d, Err: reason}
+	if e := d.currentExecution(); e != nil && e.mayBeSuspended.Load() {
+		event = WorkerEvent{Type: EventSuspended, Job: d}
+	}
+	d.end(reason)
+	w.inner.WatchStuck(&d.leased, reason)
+	w.inner.Forget(&d.leased)
+	w.emit(event)
+}
 
 // callHandler calls the handler with its middleware, and maps its error to an outcome. stepCaller looks for its name.
 func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
@@ -25,7 +114,7 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	var isCutOff atomic.Bool
 	err := recoverPanic(func() error {
 		do := func(ctx context.Context, d *Delivery) (err error) {
-			err = errGoexit // stays if the handler panics
+			err = worker.ErrGoexit // stays if the handler panics
 			defer func() { isCutOff.Store(d.endedBy(Shutdown) && isPlainError(err)) }()
 			return h.do(ctx, d)
 		}
@@ -143,29 +232,15 @@ func (d *Delivery) shutdownOutcome() *outcome {
 	return &outcome{kind: outcomeDiscard, cause: &Error{Reason: Shutdown, Code: "aborted", Message: message}}
 }
 
-// settle starts to tell the server how an attempt has ended. The caller holds w.mu, and wakes the loop.
-func (w *Worker) settle(d *Delivery, end ending) {
-	d.state = stateFinished
-	if d.closeOutput() { // the server accepts output only while the lease lasts
-		w.taskLocked(func() {
-			d.flushOutput(w.over)
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			w.settle(d, end)
-			w.changed()
-		})
-		return
-	}
+// report returns how the worker tells the server of an ending.
+func (d *Delivery) report(end ending) worker.Ending {
 	if end.ack != nil {
-		bytes := proto.Size(end.ack)
-		w.acks = append(w.acks, pendingAck{d, end.ack, bytes})
-		w.unackedBytes += bytes
-		return
+		return worker.Ending{Ack: end.ack}
 	}
-	w.taskLocked(func() {
-		switch o := end.outcome; {
+	return worker.Ending{Report: func() {
+		switch w, o := d.worker, end.outcome; {
 		case o == nil:
-			w.forget(d)
+			w.inner.Forget(&d.leased)
 			w.emit(WorkerEvent{Type: EventAcked, Job: d})
 		case o.kind == outcomeSuspend:
 			w.suspend(d, o)
@@ -174,14 +249,14 @@ func (w *Worker) settle(d *Delivery, end ending) {
 		default:
 			w.release(d, o)
 		}
-	})
+	}}
 }
 
 // ackOf returns the acknowledgement of a completed job or a finished iteration.
 func ackOf(d *Delivery, o *outcome) (item *corvov1.AckBatchItem, err error) {
 	options := AckOptions{
 		Fence: d.Fence, Result: o.iteration.Result, Checkpoint: o.iteration.Checkpoint, Usage: o.iteration.Usage,
-		HoldReason: validText(o.reason), Limits: d.limitReports(o),
+		HoldReason: core.ValidText(o.reason), Limits: d.limitReports(o),
 	}
 	d.mu.Lock()
 	result := d.result
@@ -223,8 +298,8 @@ func (w *Worker) fail(d *Delivery, o *outcome) {
 		options.RetryAfter = nil
 		request, _ = failRequest(d.ID, fmt.Sprintf("%v: %v", err, o), options)
 	}
-	answer, err := callUntilDone(w.over, w.client, w.client.rpc.worker.Fail, request)
-	w.forget(d)
+	answer, err := callUntilDone(w.inner.Over, w.client, w.client.rpc.worker.Fail, request)
+	w.inner.Forget(&d.leased)
 	if err != nil {
 		w.emit(WorkerEvent{Type: EventFailRefused, Job: d, Err: err})
 		return
@@ -244,8 +319,8 @@ func (w *Worker) release(d *Delivery, o *outcome) {
 		return
 	}
 	request.BetweenSteps = d.isBetweenSteps()
-	_, err = callUntilDone(w.over, w.client, w.client.rpc.worker.Release, request)
-	w.forget(d)
+	_, err = callUntilDone(w.inner.Over, w.client, w.client.rpc.worker.Release, request)
+	w.inner.Forget(&d.leased)
 	if err != nil {
 		w.emit(WorkerEvent{Type: EventReleaseRefused, Job: d, Err: err})
 		return
@@ -257,21 +332,46 @@ func (w *Worker) release(d *Delivery, o *outcome) {
 	w.emit(WorkerEvent{Type: event, Job: d})
 }
 
-// callUntilDone retries a call until the server responds or the context is done.
-func callUntilDone[Request, Response any](
-	ctx context.Context, c *Client, m method[Request, Response], request *Request,
-) (answer *Response, err error) {
-	if err := c.prepare(any(request).(proto.Message), nil); err != nil {
-		return nil, err
+// try runs one attempt for corvotest.Work: as for a fetched job, but the server is not told.
+func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) jobs.Trial {
+	d := w.inner.Adopt(job).Attempt.(attempt).Delivery
+	h := d.handler
+	if h == nil {
+		return jobs.Trial{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
 	}
-	err = c.repeatTries(ctx, 0, func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, c.o.answerTime)
-		defer cancel()
-		got, err := m(ctx, connect.NewRequest(request))
-		if err == nil {
-			answer = got.Msg
+	ctx, d.leased.Cancel = context.WithCancelCause(ctx)
+	defer d.leased.Cancel(nil)
+	if h.timeout > 0 {
+		defer time.AfterFunc(h.timeout, func() { d.end(handlerTimeout(h.timeout)) }).Stop()
+	}
+	if d.TimeLimit > 0 {
+		defer time.AfterFunc(d.TimeLimit, func() { d.end(d.lossReason()) }).Stop()
+	}
+	err := w.execute(ctx, d)
+	d.leased.CloseOutput()
+	d.leased.FlushOutput(w.inner.Over)
+	if d.endedBy(Timeout) {
+		err = d.lostError()
+	}
+	o := d.checkedOutcome(err)
+	if o.kind == outcomeFail {
+		err = o.cause
+	}
+	if o.kind == outcomeSuspend {
+		_ = w.sendSuspension(d, o) // the fake server accepts every suspension
+	}
+	trial := jobs.Trial{Outcome: string(o.kind), Err: err, Delay: o.delay, Limit: o.limit}
+	for _, report := range d.limitReports(o) {
+		if trial.Charges == nil {
+			trial.Charges = make(map[string]int)
 		}
-		return err
-	})
-	return answer, err
+		trial.Charges[report.Name] = *report.Cost
+	}
+	switch o.kind {
+	case outcomeComplete, outcomeContinue, outcomeHold:
+		if trial.Ack, err = ackOf(d, o); err != nil {
+			trial.Outcome, trial.Err, trial.Ack = string(outcomeFail), err, nil
+		}
+	}
+	return trial
 }

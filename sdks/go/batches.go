@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/jobs"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
@@ -46,7 +47,7 @@ func callbackJob(payload Payload) (*corvov1.EnqueueRequest, *corvov1.JobOptions,
 	if err != nil {
 		return job, nil, nested("callback", err)
 	}
-	if mode := mergingMode(job.Flow); mode != "" {
+	if mode := jobs.MergingMode(job.Flow); mode != "" {
 		return job, nil, invalid("callback.flow.sequence.mode", fmt.Sprintf(
 			"cannot be %s for a batch callback; use the mode append or cancel for %T", mode, payload))
 	}
@@ -55,7 +56,7 @@ func callbackJob(payload Payload) (*corvov1.EnqueueRequest, *corvov1.JobOptions,
 	job.ProtoReflect().Range(func(given protoreflect.FieldDescriptor, value protoreflect.Value) bool {
 		if option := target.Descriptor().Fields().ByName(given.Name()); option != nil {
 			target.Set(option, value)
-		} else if given.Number() != queueField && given.Number() != payloadField {
+		} else if given.Name() != "queue" && given.Name() != "payload_json" {
 			err = invalid("callback."+strings.TrimSuffix(string(given.Name()), "_json"), fmt.Sprintf(
 				"cannot be set for a batch callback; remove it from the Defaults method of %T", payload))
 		}

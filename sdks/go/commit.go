@@ -6,6 +6,7 @@ import (
 	"context"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
 )
 
 // Usage holds the tokens and cost of a model call or another paid operation. Budgets and usage reports are based on it.
@@ -30,8 +31,8 @@ func (u Usage) wire() *corvov1.UsageReport {
 		OutputTokens:        u.OutputTokens,
 		CacheCreationTokens: u.CacheCreationTokens,
 		CacheReadTokens:     u.CacheReadTokens,
-		Model:               validText(u.Model),
-		Provider:            validText(u.Provider),
+		Model:               core.ValidText(u.Model),
+		Provider:            core.ValidText(u.Provider),
 		CostUsd:             u.CostUSD,
 	}
 }

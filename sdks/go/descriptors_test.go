@@ -12,6 +12,7 @@ import (
 
 	optionsv1 "corvo.dev/corvo/gen/go/corvo/options/v1"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -85,7 +86,7 @@ func TestEveryOptionOfTheAPICanBeSet(t *testing.T) {
 			}
 		}
 	}
-	check(new(frame).ProtoReflect().Descriptor())
+	check(new(transport.Frame).ProtoReflect().Descriptor())
 	protoregistry.GlobalFiles.RangeFilesByPackage("corvo.v1", func(file protoreflect.FileDescriptor) bool {
 		for i := range file.Services().Len() {
 			for methods, j := file.Services().Get(i).Methods(), 0; j < methods.Len(); j++ {
@@ -130,11 +131,15 @@ func isHidden(field protoreflect.FieldDescriptor) bool {
 // plainName makes the Go and protobuf spellings of a name equal.
 func plainName(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
 
-// fieldsThatAreSet returns the plain names of the messages that the packages corvo and admin create, and of the fields
-// that they set in them. An assignment counts for each message that its function names.
+// fieldsThatAreSet returns the plain names of the messages that the packages corvo and admin and their machinery create, and
+// of the fields that they set in them. An assignment counts for each message that its function names.
 func fieldsThatAreSet(t *testing.T) map[string]bool {
 	set := make(map[string]bool)
-	for _, file := range slices.Concat(sourceFiles(t, "."), sourceFiles(t, "admin")) {
+	var files []*ast.File
+	for _, folder := range []string{".", "admin", "internal/enqueue", "internal/worker"} {
+		files = append(files, sourceFiles(t, folder)...)
+	}
+	for _, file := range files {
 		for _, declaration := range file.Decls {
 			var messages, assigned []string
 			ast.Inspect(declaration, func(node ast.Node) bool {
@@ -191,14 +196,13 @@ func sourceFiles(t *testing.T, folder string) (files []*ast.File) {
 
 // messageName returns the name of the generated type that a node names, or "".
 func messageName(node ast.Node) string {
-	switch node := node.(type) {
-	case *ast.Ident:
-		if node.Name == "frame" {
+	if name, ok := node.(*ast.SelectorExpr); ok {
+		switch pkg, _ := name.X.(*ast.Ident); {
+		case pkg == nil:
+		case pkg.Name == "corvov1":
+			return name.Sel.Name
+		case pkg.Name == "transport" && strings.HasSuffix(name.Sel.Name, "Frame"):
 			return "LifecycleStreamRequest"
-		}
-	case *ast.SelectorExpr:
-		if pkg, ok := node.X.(*ast.Ident); ok && pkg.Name == "corvov1" {
-			return node.Sel.Name
 		}
 	}
 	return ""

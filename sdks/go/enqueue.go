@@ -10,6 +10,8 @@ import (
 	"strconv"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/enqueue"
+	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -33,10 +35,10 @@ type Enqueued struct {
 func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...EnqueueOption) (Enqueued, error) {
 	job := Add(payload, options...)
 	// A frame has one credential, and the server does not validate a frame without executing it.
-	mayShare := c.o.bearer == nil && !c.reads.validateOnly
+	mayShare := c.o.Bearer == nil && !c.reads.validateOnly
 	if mayShare && !job.hasOptions() {
-		if item := job.appendPlain(nil, c.traceparent(ctx)); item != nil {
-			added, err := c.enqueuer.enqueue(ctx, item)
+		if item := enqueue.AppendPlain(nil, payload, c.traceparent(ctx)); item != nil {
+			added, err := c.enqueueShared(ctx, item)
 			if err != nil {
 				err = cmp.Or(wrongRawJSON([]NewJob{job}), err)
 			}
@@ -53,8 +55,8 @@ func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...Enqueu
 		if err != nil {
 			return Enqueued{}, invalid("options", "cannot be encoded: "+err.Error())
 		}
-		if len(item) <= payloadBytesDefault {
-			return c.enqueuer.enqueue(ctx, item)
+		if len(item) <= enqueue.PayloadBytesDefault {
+			return c.enqueueShared(ctx, item)
 		}
 	}
 	if _, err := c.messages(ctx, requests); err != nil {
@@ -189,10 +191,17 @@ func inList(err error, jobs, i int) error {
 }
 
 func (c *Client) messages(ctx context.Context, jobs []*corvov1.EnqueueRequest) ([][]*corvov1.EnqueueRequest, error) {
-	return jobMessages(jobs, func() (int64, error) {
-		info, err := call(ctx, c, c.rpc.worker.GetServerInfo, &corvov1.GetServerInfoRequest{})
-		return info.GetPayloadBytesMax(), err
-	})
+	messages, err := enqueue.Split(ctx, c.conn, jobs)
+	return messages, public(err)
+}
+
+// checkVersion fails with [Unsupported] if the server is too old. Call it before a request that creates jobs.
+func (c *Client) checkVersion(ctx context.Context) error { return public(c.enqueuer.Version.Run(ctx)) }
+
+// enqueueShared enqueues an encoded job in a frame that other callers may share.
+func (c *Client) enqueueShared(ctx context.Context, item []byte) (Enqueued, error) {
+	result, err := c.enqueuer.Enqueue(ctx, item)
+	return enqueued(result.ID, result.Outcome), public(err)
 }
 
 func (c *Client) addAll(ctx context.Context, messages [][]*corvov1.EnqueueRequest, requestID string) ([]Enqueued, error) {
@@ -238,25 +247,13 @@ func requestIDOf(options []CallOption) (string, error) {
 		return "", option.misplaced()
 	}
 	if o.requestID == "" {
-		return newRequestID(), nil
+		return transport.NewRequestID(), nil
 	}
 	return o.requestID, nil
 }
 
 // partID derives the request ID for one of a call's requests, so that it stays the same when the call is retried.
 func partID(requestID, part string) RequestIDOption { return RequestIDOption(requestID + "/" + part) }
-
-// lacksJobs reports whether an enqueue response has no job IDs. An empty body is a valid message, so a response that a
-// proxy has cut off would otherwise pass for a success.
-func lacksJobs(request, response any) bool {
-	switch r := request.(type) {
-	case *corvov1.EnqueueRequest:
-		return !r.ValidateOnly && response.(*corvov1.EnqueueResponse).JobId == ""
-	case *corvov1.EnqueueBatchRequest:
-		return !r.ValidateOnly && len(response.(*corvov1.EnqueueBatchResponse).JobIds) == 0
-	}
-	return false
-}
 
 func enqueuedOf(answer *corvov1.EnqueueBatchResponse) []Enqueued {
 	return enqueuedIDs(answer.JobIds, answer.Outcomes)

@@ -45,12 +45,12 @@ func joinGroup(
 	t *testing.T, ctx context.Context, client *corvo.Client, payload corvo.Payload, options ...corvo.EnqueueOption,
 ) <-chan enqueueResult {
 	t.Helper()
-	result, before := make(chan enqueueResult, 1), client.WaitingEnqueues()
+	result, before := make(chan enqueueResult, 1), client.Enqueuer().Waiting()
 	go func() {
 		job, err := client.Enqueue(ctx, payload, options...)
 		result <- enqueueResult{job, err}
 	}()
-	for limit := within(t); client.WaitingEnqueues() == before; runtime.Gosched() {
+	for limit := within(t); client.Enqueuer().Waiting() == before; runtime.Gosched() {
 		if len(result) > 0 || limit.Err() != nil {
 			t.Fatal("the call does not wait for a frame")
 		}
@@ -63,7 +63,7 @@ func TestEachCallerInAFrameGetsItsOwnResult(t *testing.T) {
 	ctx := within(t)
 	const missing = "job_18000000000000000000000001"
 	_, alone := client.Enqueue(ctx, corvo.To(queue, 0), corvo.WithDependsOn(missing), corvo.WithRequestID(queue))
-	resume := client.HoldEnqueues()
+	resume := client.Enqueuer().Hold()
 	first := joinGroup(t, ctx, client, corvo.To(queue, 1), corvo.WithUniqueKey("k"))
 	rejected := joinGroup(t, ctx, client, corvo.To(queue, 2), corvo.WithDependsOn(missing))
 	malformed := joinGroup(t, ctx, client, corvo.To(queue, json.RawMessage("{")))
@@ -98,7 +98,7 @@ func TestACallerThatGivesUpDoesNotAffectTheOthers(t *testing.T) {
 	defer close(respond)
 	early, giveUpEarly := context.WithCancel(within(t))
 	late, giveUpLate := context.WithCancel(within(t))
-	resume := client.HoldEnqueues()
+	resume := client.Enqueuer().Hold()
 	unsent := joinGroup(t, early, client, corvo.To("q", 1))
 	sent := joinGroup(t, late, client, corvo.To("q", 2))
 	patient := joinGroup(t, within(t), client, corvo.To("q", 3))
@@ -131,7 +131,7 @@ func TestAFrameWithAnUnknownOutcomeIsResentUnchanged(t *testing.T) {
 		}
 		return addedByPayload(f)
 	})
-	resume := client.HoldEnqueues()
+	resume := client.Enqueuer().Hold()
 	one, two := joinGroup(t, within(t), client, corvo.To("q", 1)), joinGroup(t, within(t), client, corvo.To("q", 2))
 	resume()
 	if a, b := receive(t, one), receive(t, two); a.ID != "1" || b.ID != "2" {
@@ -147,7 +147,7 @@ func TestAFrameWithAnUnknownOutcomeIsResentUnchanged(t *testing.T) {
 
 func TestAFrameThatIsTooLargeForAProxyIsSplit(t *testing.T) {
 	client, queue := connectToHandler(t, limitingProxy(t, 10_000), corvo.WithTransport(corvo.TransportHTTP1)), queueName(t)
-	resume := client.HoldEnqueues()
+	resume := client.Enqueuer().Hold()
 	results := make(map[int]<-chan enqueueResult)
 	for _, bytes := range []int{6_000, 6_001, 12_000, 1} {
 		results[bytes] = joinGroup(t, within(t), client, corvo.To(queue, strings.Repeat("x", bytes)))
@@ -203,7 +203,7 @@ func TestAFrameWhoseStreamBrokeIsNotSplit(t *testing.T) {
 		}),
 	} {
 		client := connectWithStream(t, reject)
-		resume := client.HoldEnqueues()
+		resume := client.Enqueuer().Hold()
 		one, two := joinGroup(t, within(t), client, corvo.To("q", 1)), joinGroup(t, within(t), client, corvo.To("q", 2))
 		resume()
 		for _, got := range []enqueueResult{receive(t, one), receive(t, two)} {
@@ -235,7 +235,7 @@ func TestEachEnqueueHasTheBearerTokenOfItsOwnContext(t *testing.T) {
 		r.Header.Del("Authorization")
 		server.ServeHTTP(w, r)
 	}), corvo.WithBearerToken(func(ctx context.Context) (string, error) { return ctx.Value(tenant{}).(string), nil }))
-	client.HoldEnqueues() // a shared frame would never be sent
+	client.Enqueuer().Hold() // a shared frame would never be sent
 	for _, name := range []string{"ada", "bob"} {
 		_, err := client.Enqueue(context.WithValue(within(t), tenant{}, name), corvo.To(queueName(t), 1))
 		if must(t, err); last.Load() != "Bearer "+name {

@@ -1,18 +1,15 @@
 package corvo
 
-// This file defines [Error] and its reasons, and converts transport errors into them.
+// This file defines [Error] and its reasons, and converts the errors of the internal packages into them.
 
 import (
 	"context"
 	"errors"
-	"fmt"
-	"net"
-	"net/url"
-	"strings"
 	"time"
 
-	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/transport"
 )
 
 // Reason is a stable identifier for the cause of an error. It implements error, so you can test for it with errors.Is:
@@ -122,66 +119,37 @@ func (e *Error) Is(target error) bool {
 
 // OutcomeUnknown reports whether the request may have taken effect, for example because its response was lost. It is
 // safe to retry the call if you pass the same [WithRequestID] each time.
-func (e *Error) OutcomeUnknown() bool {
-	switch e.Reason {
-	case Unavailable, Timeout, Cancelled, OutcomeUnknown:
-		return true
-	}
-	return e.afterUnknown || e.Code == "unknown"
-}
+func (e *Error) OutcomeUnknown() bool { return e.internal().OutcomeUnknown() }
 
 // Retryable reports whether the request changed nothing and may succeed when you try it again later.
-func (e *Error) Retryable() bool {
-	switch e.Reason {
-	case Overloaded, NotLeader, ShuttingDown, TooManyStreams:
-		return !e.OutcomeUnknown()
-	}
-	return e.RetryAfter > 0 && !e.OutcomeUnknown()
+func (e *Error) Retryable() bool { return e.internal().Retryable() }
+
+// internal returns the parts of an error that decide whether its request can be retried.
+func (e *Error) internal() *core.Error {
+	return &core.Error{Reason: core.Reason(e.Reason), Code: e.Code, RetryAfter: e.RetryAfter, AfterUnknown: e.afterUnknown}
 }
 
-// ofCall returns the error of a call whose last try failed with e. wasUnknown says that an earlier try has an unknown
-// outcome. The server checks its load and the credentials before it looks up the request ID, so those rejections say
-// nothing about that try. Neither does a proxy's size limit, nor a reused ID, which that try may have used on a node with
-// other limits.
-func (e *Error) ofCall(wasUnknown bool) *Error {
-	leavesDoubt := e.Retryable() || e.Reason == "READ_ONLY" || e.Reason == RequestIDReused ||
-		(e.Reason == TooLarge && e.Code == "resource_exhausted") || e.Code == "unauthenticated" || e.Code == "permission_denied"
-	if !wasUnknown || !leavesDoubt {
-		return e
-	}
-	marked := *e
-	marked.afterUnknown = true
-	return &marked
-}
-
-// final reports whether the server has rejected a worker permanently.
-func (e *Error) final() bool {
-	switch e.Code {
-	case "invalid_argument", "unauthenticated", "permission_denied", "unimplemented":
-		return !e.OutcomeUnknown()
-	}
-	return false
-}
-
-// rejectsContent reports whether a request was rejected for its size or for something in it. Parts of it may be accepted.
-func (e *Error) rejectsContent() bool {
-	return (e.Reason == TooLarge || e.Code == "invalid_argument") && !e.OutcomeUnknown()
-}
-
-// errNoResponse is the error of a request whose connection is still open, but which the server does not answer.
-var errNoResponse = &Error{Reason: Unavailable, Code: "unavailable", Message: "the server did not respond in time"}
-
-// invalid returns the error for a value that the client rejects before sending anything.
-func invalid(field, message string) *Error {
-	return &Error{Reason: InvalidArgument, Code: "invalid_argument", Field: field, Message: field + " " + message}
-}
-
-// nested puts the name of the enclosing value before the field that an error names. Other errors pass through.
-func nested(outer string, err error) error {
-	if rejected, ok := err.(*Error); ok {
-		rejected.Field, rejected.Message = outer+"."+rejected.Field, outer+"."+rejected.Message
+// public converts an error that an internal package has returned, and passes on any other. No program may see the
+// internal types, because it could not test them.
+func public(err error) error {
+	switch e := err.(type) {
+	case *core.Error:
+		return publicError(e)
+	case core.Reason:
+		return Reason(e)
 	}
 	return err
+}
+
+func publicError(e *core.Error) *Error {
+	var known *Error // says why the worker has cancelled the call's context
+	if (e.Reason == core.Cancelled || e.Reason == core.Timeout) && !e.AfterUnknown && errors.As(e.Cause, &known) {
+		return known
+	}
+	return &Error{
+		Reason: Reason(e.Reason), Code: e.Code, Message: e.Message, Field: e.Field, RetryAfter: e.RetryAfter,
+		cause: e.Cause, afterUnknown: e.AfterUnknown,
+	}
 }
 
 // toError converts what a call returned. If the caller's context has ended, that is the reason.
@@ -190,100 +158,15 @@ func toError(ctx context.Context, err error) *Error {
 	if errors.As(err, &known) {
 		return known
 	}
-	if ctx.Err() != nil {
-		return contextError(ctx)
-	}
-	var wire *connect.Error
-	if !errors.As(err, &wire) {
-		return &Error{Reason: Unavailable, Code: "unavailable", Message: rootMessage(err), cause: err}
-	}
-	e := &Error{Code: wire.Code().String(), Message: wire.Message(), cause: err}
-	for _, detail := range wire.Details() {
-		if value, err := detail.Value(); err == nil {
-			if said, ok := value.(*corvov1.ErrorDetail); ok {
-				e.Reason, e.Field = Reason(said.Reason), said.Field
-				e.RetryAfter = time.Duration(said.RetryAfterMs) * time.Millisecond
-			}
-		}
-	}
-	if e.Reason == "" {
-		e.Reason = ownReason(wire)
-		if e.Reason == Unavailable {
-			e.Code, e.Message = "unavailable", rootMessage(err)
-		}
-	}
-	return e
+	return publicError(transport.ToError(ctx, err))
 }
 
-// ownReason chooses a reason for an error that has none from the server. Usually the connection broke, whatever code
-// the transport reports.
-func ownReason(err *connect.Error) Reason {
-	if isDial(err) { // also if that took too long: a host that is gone does not refuse connections
-		return Unavailable
-	}
-	switch err.Code() {
-	case connect.CodeDeadlineExceeded:
-		return Timeout
-	case connect.CodeResourceExhausted:
-		if strings.Contains(err.Message(), "ENHANCE_YOUR_CALM") { // a reset of the stream, at any moment of the call
-			return Unavailable
-		}
-		return TooLarge // of the transport: a message above its limit
-	case connect.CodeUnauthenticated:
-		return Unauthenticated
-	case connect.CodePermissionDenied:
-		return PermissionDenied
-	case connect.CodeUnimplemented:
-		if strings.Contains(err.Message(), "404") { // a proxy, for example while its routes change
-			return Unavailable
-		}
-		return Unsupported
-	}
-	if connect.IsWireError(err) && err.Code() != connect.CodeUnavailable {
-		return Reason(strings.ToUpper(err.Code().String()))
-	}
-	return Unavailable
-}
+func invalid(field, message string) *Error { return publicError(core.Invalid(field, message)) }
 
-// isDial reports whether no connection could be opened.
-func isDial(err error) bool {
-	var dial *net.OpError
-	return errors.As(err, &dial) && dial.Op == "dial"
-}
-
-// withServer adds the server's address to the error of a request that got no connection. If the program has not
-// configured an address, the error also says how to get started.
-func withServer(server *url.URL, isDefault bool, err error) error {
-	if !isDial(err) {
-		return err
+// nested puts the name of the enclosing value before the field that an error names. Other errors pass through.
+func nested(outer string, err error) error {
+	if rejected, ok := err.(*Error); ok {
+		rejected.Field, rejected.Message = outer+"."+rejected.Field, outer+"."+rejected.Message
 	}
-	var dial *net.OpError
-	errors.As(err, &dial)
-	hint := ""
-	if isDefault {
-		hint = `; start one with "corvo dev", or set CORVO_SERVER to your server's URL`
-	}
-	return fmt.Errorf("cannot connect to the server at %s: %w%s", server.Redacted(), dial, hint)
-}
-
-// contextError is the reason why a context has ended.
-func contextError(ctx context.Context) *Error {
-	cause := context.Cause(ctx)
-	var known *Error
-	if errors.As(cause, &known) {
-		return known
-	}
-	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: "the call timed out", cause: cause}
-	}
-	return &Error{Reason: Cancelled, Code: "canceled", Message: "the call was cancelled: " + cause.Error(), cause: cause}
-}
-
-// rootMessage leaves out the code that Connect puts before the message of a network error.
-func rootMessage(err error) string {
-	var wire *connect.Error
-	if errors.As(err, &wire) {
-		return wire.Message()
-	}
-	return err.Error()
+	return err
 }

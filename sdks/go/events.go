@@ -1,6 +1,6 @@
 package corvo
 
-// This file streams events, and resumes the stream after a lost connection.
+// This file lets a program subscribe to events.
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/enqueue"
 )
 
 // EventFilter selects events. An empty list does not restrict the selection.
@@ -42,18 +43,12 @@ func (c *Client) Subscribe(ctx context.Context, filter EventFilter) iter.Seq2[Ev
 		request := &corvov1.SubscribeRequest{
 			Queues: filter.Queues, JobIds: filter.JobIDs, Types: filter.Types, LastEventId: filter.After, FromNow: filter.FromNow,
 		}
-		stream := resumableStream[corvov1.SubscribeRequest, corvov1.SubscribeEvent]{
-			client: c, open: c.rpc.worker.Subscribe, request: request, isEndless: true,
-		}
-		err := stream.read(ctx, func(event *corvov1.SubscribeEvent) bool {
-			if event.Seq == 0 { // a keep-alive message
-				return true
-			}
-			request.LastEventId, filter.After = event.Seq, event.Seq
+		err := enqueue.Subscribe(ctx, c.conn, request, func(event *corvov1.SubscribeEvent) bool {
+			filter.After = event.Seq
 			return yield(decodeEvent(event), nil)
 		})
-		if err != nil && ctx.Err() == nil {
-			yield(Event{}, err)
+		if err != nil {
+			yield(Event{}, public(err))
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
 )
 
 // scope tells steps and loggers where they were called. It is a value of the handler's context.
@@ -36,7 +37,7 @@ type execution struct {
 	lease    context.Context
 	endLease context.CancelCauseFunc
 	// writes merges the writes of parallel steps, so that the job has one update in flight.
-	writes batcher[stepWrites, struct{}]
+	writes core.Batcher[stepWrites, struct{}]
 	// reporting is held while a report is in flight that the job's next update must not overtake.
 	reporting sync.Mutex
 	// drained is closed when the execution has halted and no step is busy.
@@ -72,8 +73,14 @@ func newExecution(d *Delivery, records *stepRecords) *execution {
 		calls: make(map[*stepCall]bool), functions: make(map[string]*StepRun), unfinished: make(map[string]bool),
 	}
 	e.used, e.watchers, e.unawaited = make(map[string]bool), make(map[string][]*stepCall), make(map[string]bool)
-	e.lease, e.endLease = context.WithCancelCause(d.worker.over)
-	e.writes.send, e.writes.inFlightMax = e.send, 1
+	e.lease, e.endLease = context.WithCancelCause(d.worker.inner.Over)
+	e.writes.InFlightMax, e.writes.Send = 1, func(parts []stepWrites) ([]struct{}, error) {
+		results, err := e.send(parts)
+		if err != nil {
+			return nil, err
+		}
+		return results, nil
+	}
 	return e
 }
 
@@ -141,7 +148,9 @@ func (e *execution) finish(returned error) error {
 	// A cancelled function gets its record only when the handler goes on.
 	maps.DeleteFunc(e.unfinished, func(name string, _ bool) bool { return isFinished(e.records.byName[name]) })
 	if !e.outcome.isFailure() || e.outcome == cmp.Or(abandonment, own) { // otherwise the replay was cut short, and the next one gets further
-		e.job.rewriteOutput()
+		if e.rollback == nil {
+			e.job.leased.RewriteOutput()
+		}
 	}
 	isValid := e.lease.Err() == nil // otherwise a response may still change the records
 	if kind := e.outcome.kind; isValid && kind != outcomeComplete && kind != outcomeContinue && e.records.bytes > 0 {
@@ -225,7 +234,7 @@ func (e *execution) advance() {
 			e.timer.Stop()
 		}
 		w, o := e.job.worker, e.outcome
-		e.timer = time.AfterFunc(w.o.stuckGrace, func() { w.abandon(e.job, errHaltIgnored, o) })
+		e.timer = time.AfterFunc(w.o.StuckGrace, func() { w.abandon(e.job, errHaltIgnored, o) })
 		close(e.drained)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	inner "corvo.dev/corvo/internal/worker"
 )
 
 // backlog grants jobs of a fake server until none is left.
@@ -49,9 +50,9 @@ func (b *backlog) serve(fetches chan<- *frame) func(*frame) *frameAnswer {
 	}
 }
 
-func awaitState(t *testing.T, worker *corvo.Worker, what string, holds func(corvo.WorkerState) bool) {
+func awaitState(t *testing.T, worker *corvo.Worker, what string, holds func(inner.State) bool) {
 	t.Helper()
-	if !worker.AwaitState(within(t), holds) {
+	if !worker.Inner().AwaitState(within(t), holds) {
 		t.Fatal("timed out: ", what)
 	}
 }
@@ -85,7 +86,7 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 			letThrough := sync.OnceFunc(func() { close(through) })
 			defer letThrough()
 			events.reach(t, corvo.EventStarted, c.bound)
-			awaitState(t, worker, "the worker stops fetching", func(s corvo.WorkerState) bool {
+			awaitState(t, worker, "the worker stops fetching", func(s inner.State) bool {
 				return s.Polls == 0 || jobs.taken() == c.jobs
 			})
 			if granted := jobs.taken(); granted > c.bound+4*c.perFetch {
@@ -114,7 +115,7 @@ func startStepped(t *testing.T, client *corvo.Client, options ...corvo.WorkerOpt
 		w.started <- job.Fence
 		select {
 		case <-w.finish:
-			w.AssumeHandlerTime(w.handlerTime)
+			w.Inner().AssumeHandlerTime(w.handlerTime)
 		case <-t.Context().Done():
 		}
 		return nil
@@ -133,7 +134,7 @@ func expectFetch(t *testing.T, fetches <-chan *frame, acks int, count int32, fre
 func TestAFixedNumberOfJobsWaitsForASlotAndIsReleasedOnShutdown(t *testing.T) {
 	fetches := make(chan *frame, 100)
 	w := startStepped(t, connectToFake(t, (&backlog{jobs: 10}).serve(fetches)), corvo.WithConcurrency(2), corvo.WithPrefetch(3))
-	full := func(s corvo.WorkerState) bool { return s.Running == 2 && s.Waiting == 3 }
+	full := func(s inner.State) bool { return s.Running == 2 && s.Waiting == 3 }
 	expectFetch(t, fetches, 0, 5, 2)
 	awaitState(t, w.Worker, "2 jobs run and 3 wait", full)
 	w.finish <- struct{}{}

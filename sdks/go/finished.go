@@ -2,27 +2,36 @@ package corvo
 
 // This file waits for a job to finish and returns its result.
 
-import "context"
+import (
+	"context"
+
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
+)
 
 // Finished waits until a job is completed, dead or cancelled, and returns it. It waits as long as the context allows,
 // even through server outages, and fails with [NotFound] if the job does not exist or was deleted. Many calls can wait
 // at once, because they share one event stream.
 func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
-	w := c.waiters.add(id) // before the first read, so that no end falls between the two
-	defer c.waiters.remove(w)
+	w := c.waiters.Add(id) // before the first read, so that no end falls between the two
+	defer c.waiters.Remove(w)
 	for {
 		job, err := c.Job(ctx, id)
-		if err != nil && !isTemporary(err) { // a server that is away comes back
+		if err != nil && !core.IsTemporary(err) { // a server that is away comes back
 			return nil, err
 		}
-		if job != nil && job.State.Ended() {
+		queue := ""
+		switch {
+		case job == nil:
+		case job.State.Ended():
 			return job, nil
-		}
-		if job != nil && isKey(id) { // A key can pass to another job, so the wait continues with the ID.
+		case jobs.IsKey(id): // A key can pass to another job, so the wait continues with the ID.
 			return c.Finished(ctx, job.ID)
+		default:
+			queue = job.Queue
 		}
-		if err := c.waiters.sleep(ctx, w, job); err != nil {
-			return nil, err
+		if err := c.waiters.Sleep(ctx, w, queue); err != nil {
+			return nil, public(err)
 		}
 	}
 }

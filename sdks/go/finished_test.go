@@ -54,7 +54,7 @@ func spied(t *testing.T, url string) (*corvo.Client, *spy) {
 	s.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(s.CloseIdleConnections)
 	client := connectTo(t, url, corvo.WithRoundTripper(s))
-	client.OnlyEventsWake(time.Hour, 1<<30)
+	client.Waiters().OnlyEventsWake(time.Hour, 1<<30)
 	return client, s
 }
 
@@ -154,7 +154,7 @@ func TestCallsShareOneStream(t *testing.T) {
 func TestAnEndBetweenTheFirstReadAndTheStreamIsSeen(t *testing.T) {
 	other, queue := connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
-	client.NeverPoll()
+	client.Waiters().NeverPoll()
 	id := addJob(t, other, queue)
 	seen.before = func(method string) *http.Response {
 		if method == "ListEvents" {
@@ -168,7 +168,7 @@ func TestAnEndBetweenTheFirstReadAndTheStreamIsSeen(t *testing.T) {
 func TestAWaiterThatLeavesDisturbsNoOtherAndTheLastEndsTheStream(t *testing.T) {
 	other, queue := connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
-	client.OnlyEventsWake(0, 1<<30)
+	client.Waiters().OnlyEventsWake(0, 1<<30)
 	id := addJob(t, other, queue)
 	ctx, leave := context.WithCancel(within(t))
 	first := awaitJob(ctx, client, id)
@@ -228,7 +228,7 @@ func TestAWaitOutlastsARestart(t *testing.T) {
 func TestInABusyNamespaceAWaiterReadsInsteadOfListening(t *testing.T) {
 	other, queue := connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
-	client.OnlyEventsWake(time.Hour, 10)
+	client.Waiters().OnlyEventsWake(time.Hour, 10)
 	id := addJob(t, other, queue+"-awaited")
 	ended := awaitJob(within(t), client, id)
 	streamEnd := seen.waiting(t)

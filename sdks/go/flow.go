@@ -1,17 +1,16 @@
 package corvo
 
-// This file has the job options for flow control, and checks that they fit together. The types Flow, LimitUse and
-// Sequence are generated.
+// This file has the job options for flow control. The types Flow, LimitUse and Sequence are generated.
 
 import (
 	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 )
 
 const (
@@ -73,7 +72,7 @@ func WithSequence(sequence Sequence) EnqueueOption {
 func encodeCheckedSequence(sequence Sequence) (*corvov1.Sequence, error) {
 	mode, check := cmp.Or(sequence.Mode, SequenceModeAppend), new(convert.Check)
 	message := &corvov1.Sequence{
-		Key: sequence.Key, MaxDelayMs: milliseconds(sequence.MaxDelay), Size: uint32(sequence.Size),
+		Key: sequence.Key, MaxDelayMs: core.Milliseconds(sequence.MaxDelay), Size: uint32(sequence.Size),
 		Mode:          corvov1.SequenceMode(check.Enum("mode", "SEQUENCE_MODE_", corvov1.SequenceMode_value, string(mode))),
 		HoldOnFailure: sequence.HoldOnFailure,
 	}
@@ -88,7 +87,7 @@ func encodeCheckedSequence(sequence Sequence) (*corvov1.Sequence, error) {
 	case sequence.Size != 0:
 		check.Report(invalid("size", "applies only to the mode collect; remove it, or change the mode"))
 	}
-	return message, check.Err
+	return message, public(check.Err)
 }
 
 // Collector is a payload type whose values are collected into lists. You enqueue one item at a time, and the handler from
@@ -123,46 +122,6 @@ func flowOf(job *corvov1.EnqueueRequest) *corvov1.Flow {
 		job.Flow = new(corvov1.Flow)
 	}
 	return job.Flow
-}
-
-// finishFlow runs after all options of a job with a flow. It removes an empty flow, and rejects what the sequence modes
-// replace and collect do not allow.
-func finishFlow(job *corvov1.EnqueueRequest) error {
-	if job.Flow.Group == "" && len(job.Flow.Limits) == 0 && job.Flow.Sequence == nil {
-		job.Flow = nil
-	}
-	mode := mergingMode(job.Flow)
-	if mode == "" {
-		return nil
-	}
-	for _, option := range []struct {
-		field string
-		isSet bool
-	}{
-		{"unique_key", job.UniqueKey != ""}, {"depends_on", len(job.DependsOn) > 0}, {"batch_id", job.BatchId != ""},
-		{"chain", job.Chain != nil}, {"agent", job.Agent != nil}, {"scheduled_at", job.ScheduledAt != nil},
-		{"callback_url", job.CallbackUrl != ""},
-		{"creator", job.Creator != ""},
-	} {
-		if option.isSet {
-			return invalid(option.field, fmt.Sprintf("cannot be combined with the sequence mode %s; remove it, or use the mode append", mode))
-		}
-	}
-	if mode == SequenceModeCollect && !strings.HasPrefix(strings.TrimSpace(job.PayloadJson), "[") {
-		return invalid("payload", "must be a JSON array for the sequence mode collect; pass a slice, or use a corvo.Collector")
-	}
-	return nil
-}
-
-// mergingMode returns the sequence mode if it can merge a job into another job, and otherwise an empty string.
-func mergingMode(flow *corvov1.Flow) SequenceMode {
-	switch flow.GetSequence().GetMode() {
-	case corvov1.SequenceMode_SEQUENCE_MODE_REPLACE:
-		return SequenceModeReplace
-	case corvov1.SequenceMode_SEQUENCE_MODE_COLLECT:
-		return SequenceModeCollect
-	}
-	return ""
 }
 
 func checkCost(cost, least int) error {

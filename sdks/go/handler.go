@@ -11,6 +11,8 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/worker"
 )
 
 // HandlerFunc is a handler whose payload has not been decoded yet. Middleware wraps it (see [Worker.Use]). To write a
@@ -94,7 +96,7 @@ func HandleCollected[P Collector](w *Worker, do func(ctx context.Context, job *J
 func HandleQueue[P any](
 	w *Worker, queue string, do func(ctx context.Context, job *Job[P]) error, options ...HandlerOption,
 ) {
-	if _, err := checkedQueue(queue); err != nil {
+	if err := checkQueue(queue); err != nil {
 		panic(err.Error())
 	}
 	w.handle(queue, newHandler(do, options))
@@ -106,7 +108,7 @@ func HandleQueue[P any](
 func HandlePattern[P any](
 	w *Worker, pattern string, do func(ctx context.Context, job *Job[P]) error, options ...HandlerOption,
 ) {
-	if !isPattern(pattern) {
+	if !worker.IsPattern(pattern) {
 		panic(fmt.Sprintf(`corvo: the pattern %q must contain "*", as in "thumbnails.*"`, pattern))
 	}
 	w.handle(pattern, newHandler(do, options))
@@ -118,7 +120,7 @@ func newHandler[P any](do func(ctx context.Context, job *Job[P]) error, options 
 		if raw, ok := any(&job.Payload).(*json.RawMessage); ok { // the server has checked it
 			*raw = bytes.Clone(bytes.TrimSpace(delivery.RawPayload))
 		} else if len(delivery.RawPayload) > 0 {
-			if err := decode(bytes.NewReader(delivery.RawPayload), &job.Payload); err != nil {
+			if err := core.Decode(bytes.NewReader(delivery.RawPayload), &job.Payload); err != nil {
 				return fmt.Errorf("cannot decode the payload: %w", err)
 			}
 		}

@@ -7,18 +7,19 @@ import (
 	"testing"
 
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 )
 
 func TestARawPayloadIsWhatUnmarshalMakesOfIt(t *testing.T) {
 	var got json.RawMessage
-	w := NewWorker(nil)
+	w := NewWorker(new(Client))
 	HandleQueue(w, "q", func(_ context.Context, job *Job[json.RawMessage]) error {
 		got = job.Payload
 		return nil
 	})
 	for _, text := range []string{"", "null", `{"a": 1}`, " \n[1, 2]\t"} {
 		var wanted json.RawMessage
-		if err := unmarshal(text, &wanted); err != nil {
+		if err := core.Unmarshal(text, &wanted); err != nil {
 			t.Fatal(err)
 		}
 		delivery := &Delivery{RawPayload: convert.RawJSON(text)}

@@ -7,14 +7,14 @@ import (
 	"encoding/json"
 	"errors"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/worker"
 )
 
 // Job is the argument of a handler: the decoded payload, together with the fields and methods of [Delivery].
@@ -67,17 +67,13 @@ type Delivery struct {
 	worker         *Worker         // nil for a job from Client.Fetch
 	stepsCursor    string          // empty if the job had no steps when it was fetched
 	attemptsBefore int             // do not count towards MaxAttempts
-	outputPosition string          // describes the text and data of earlier executions
 	handlerContext context.Context // is set before the handler starts
 
 	hasSavedCheckpoint atomic.Bool
 
-	// The worker's mutex guards these fields.
-	handler   *handler
-	fetchedAt time.Time
-	state     deliveryState
-	slot      slotUse
-	cancel    context.CancelCauseFunc
+	// These two fields are set for the jobs of a worker.
+	handler *handler
+	leased  worker.Job
 
 	mu             sync.Mutex
 	result         string
@@ -87,30 +83,10 @@ type Delivery struct {
 	acknowledged   bool // by a commit: nothing is left to report
 	lostBy         *Error
 	leaseExpiresAt time.Time
-	execution      *execution    // nil until the job has steps
-	output         *outputBuffer // nil until the handler writes something
+	execution      *execution // nil until the job has steps
 	hasReturned    bool
 	refusals       int // steps that were called after the execution had halted
-	isOutputClosed bool
 }
-
-type deliveryState int
-
-const (
-	stateReady    deliveryState = iota // waits for a free slot
-	stateRunning                       // is with its handler
-	stateFinished                      // has an outcome that the server is being told
-	stateLost                          // belongs to another worker, or was cancelled
-)
-
-// slotUse says whether a job's handler is running. A handler can outlast its attempt, for example after its time limit.
-type slotUse int
-
-const (
-	slotNone  slotUse = iota // the handler has not started, or has returned
-	slotTaken                // the handler runs
-	slotLost                 // the handler is stuck, and its slot has gone to another job
-)
 
 func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 	enqueuedAt := timeInID(j.JobId)
@@ -124,7 +100,7 @@ func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 		Lease: time.Duration(j.LeaseDuration) * time.Second, Agent: convert.DecodeIfSet(j.Agent, decodeAgentPosition), RevisionNote: j.RevisionNote,
 		Flow: convert.DecodeIfSet(j.Flow, decodeFlow), TimeLimit: time.Duration(j.TimeLimitMs) * time.Millisecond,
 		Traceparent: j.Traceparent, client: c, checkpoint: j.CheckpointJson, tags: j.TagsJson,
-		stepsCursor: j.StepsCursor, attemptsBefore: int(j.AttemptsBefore), outputPosition: j.OutputPosition,
+		stepsCursor: j.StepsCursor, attemptsBefore: int(j.AttemptsBefore),
 		IdempotencyKey: j.IdempotencyKey, UniqueKey: j.UniqueKey, Batch: convert.DecodeIfSet(j.Batch, decodeJobBatch),
 		EnqueuedAt: enqueuedAt, DueAt: dueAt,
 	}
@@ -141,11 +117,13 @@ func timeInID(id string) time.Time {
 }
 
 // Tags decodes the job's tags into the value that tags points to, such as a map[string]string.
-func (d *Delivery) Tags(tags any) error { return unmarshal(d.tags, tags) }
+func (d *Delivery) Tags(tags any) error { return core.Unmarshal(d.tags, tags) }
 
 // LastCheckpoint decodes the latest checkpoint from an earlier attempt or iteration into the value that checkpoint
 // points to. If there is no checkpoint, the value is left unchanged.
-func (d *Delivery) LastCheckpoint(checkpoint any) error { return unmarshal(d.checkpoint, checkpoint) }
+func (d *Delivery) LastCheckpoint(checkpoint any) error {
+	return core.Unmarshal(d.checkpoint, checkpoint)
+}
 
 // LeaseExpiresAt returns when the lease expires unless it is renewed, by the server's clock. The worker renews it
 // automatically. The time is zero until the first heartbeat.
@@ -202,7 +180,7 @@ func (d *Delivery) Checkpoint(ctx context.Context, checkpoint any) error {
 	if text == "" {
 		text = "null"
 	}
-	if isObject(text) { // a heartbeat, which also renews the lease, takes nothing else
+	if core.IsObject(text) { // a heartbeat, which also renews the lease, takes nothing else
 		_, err = d.beat(ctx, Heartbeat{Checkpoint: json.RawMessage(text)})
 		return err
 	}
@@ -238,7 +216,7 @@ func (d *Delivery) beat(ctx context.Context, beat Heartbeat) (HeartbeatResult, e
 	ctx, cancel := withShutdownGrace(ctx)
 	defer cancel()
 	if beat.Progress != nil { // it becomes an entry of the output
-		d.flushOutput(ctx)
+		d.leased.FlushOutput(ctx)
 	}
 	beat.Fence, beat.Lease = d.Fence, d.Lease
 	results, err := d.client.Heartbeat(ctx, map[string]Heartbeat{d.ID: beat})
@@ -276,7 +254,7 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 			return Committed{}, err
 		}
 	}
-	d.flushOutput(ctx)
+	d.leased.FlushOutput(ctx)
 	if !commit.Keep && commit.Limits == nil {
 		commit.Limits = d.limitReports(completed)
 	}
@@ -298,7 +276,7 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 // withShutdownGrace lets a handler save a checkpoint although the shutdown has cancelled its context.
 func withShutdownGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	if errors.Is(context.Cause(ctx), Shutdown) {
-		return context.WithTimeout(context.WithoutCancel(ctx), graceTime)
+		return context.WithTimeout(context.WithoutCancel(ctx), worker.GraceTime)
 	}
 	return ctx, func() {}
 }
@@ -336,8 +314,8 @@ func (d *Delivery) end(reason *Error) {
 		d.execution.endLease(reason)
 	}
 	d.mu.Unlock()
-	if d.cancel != nil {
-		d.cancel(reason)
+	if d.leased.Cancel != nil {
+		d.leased.Cancel(reason)
 	}
 }
 
@@ -372,16 +350,13 @@ func (d *Delivery) stopForBudget(why string) *Error {
 // so its notice can arrive just before the worker's own timer fires.
 func (d *Delivery) lossReason() *Error {
 	const earlyNotice = 250 * time.Millisecond
-	if d.TimeLimit == 0 || time.Since(d.fetchedAt) < d.TimeLimit-earlyNotice {
+	if d.TimeLimit == 0 || time.Since(d.leased.FetchedAt) < d.TimeLimit-earlyNotice {
 		return leaseLost()
 	}
 	message := "the job has exceeded its time limit of " + d.TimeLimit.String()
 	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message, cause: context.DeadlineExceeded}
 }
 
-func validText(text string) string {
-	if utf8.ValidString(text) { // many times as fast
-		return text
-	}
-	return strings.ToValidUTF8(text, "\uFFFD")
+func shuttingDown() *Error {
+	return &Error{Reason: Shutdown, Code: "aborted", Message: "the worker is shutting down"}
 }

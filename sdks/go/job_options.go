@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/jobs"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
@@ -30,7 +31,7 @@ func WithOptions(options ...EnqueueOption) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		for _, option := range options {
 			if editor, ok := option.(jobs.Editor); ok {
-				option = jobOption(editor.EditJob)
+				option = jobOption(func(job *corvov1.EnqueueRequest) error { return public(editor.EditJob(job)) })
 			}
 			if err := option.applyToJob(job); err != nil {
 				return err
@@ -59,19 +60,12 @@ const (
 // LowPriority returns one of the priorities below [Normal]. The level is 3 to 9, and 9 is the lowest.
 func LowPriority(level int) Priority { return Priority(strconv.Itoa(level)) }
 
-func (p Priority) check() error {
-	if p == "" || p == Normal || p == High || p == Critical || (len(p) == 1 && p >= "3" && p <= "9") {
-		return nil
-	}
-	return invalid("priority", fmt.Sprintf(`must be "critical", "high", "normal" or "3" to "9", not %q`, p))
-}
-
 // WithPriority sets the job's priority. Jobs with a higher priority are fetched before other jobs in the same queue.
 // Default: [Normal], or the parent's priority for a child that a step or a commit adds.
 func WithPriority(p Priority) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.Priority = string(p)
-		return p.check()
+		return public(core.CheckPriority(job.Priority))
 	})
 }
 
@@ -114,16 +108,6 @@ func WithBackoff(b Backoff) EnqueueOption {
 	})
 }
 
-// allowLongBackoff turns off the server's default maximum if it would shorten even the first delay.
-func allowLongBackoff(job *corvov1.EnqueueRequest) {
-	if job.RetryBaseDelay == "" || job.RetryMaxDelay != "" {
-		return
-	}
-	if base, err := time.ParseDuration(job.RetryBaseDelay); err == nil && base > 10*time.Minute {
-		job.RetryMaxDelay = "0s"
-	}
-}
-
 // WithBackoffBase sets the delay after the first failed attempt, before jitter, from 0 to 366 days. Default: 5s.
 // Above 10 minutes, the delays have no limit unless you set [WithBackoffMax].
 func WithBackoffBase(d time.Duration) EnqueueOption {
@@ -146,7 +130,7 @@ func WithBackoffMax(d time.Duration) EnqueueOption {
 func WithDelay(d time.Duration) EnqueueOption {
 	d = max(d, 0)
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
-		job.DelayMs = milliseconds(d)
+		job.DelayMs = core.Milliseconds(d)
 		return span("delay", d)
 	})
 }
@@ -220,7 +204,7 @@ func WithCreator(callerID string) EnqueueOption {
 // time starts after [WithDelay] or [WithScheduledAt]. By default, the job never expires.
 func WithExpireAfter(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
-		job.ExpireAfterMs = milliseconds(d)
+		job.ExpireAfterMs = core.Milliseconds(d)
 		return cmp.Or(timeAllowed("expire_after", d), span("expire_after", d))
 	})
 }
@@ -229,7 +213,7 @@ func WithExpireAfter(d time.Duration) EnqueueOption {
 // handler's context is cancelled with the cause [Timeout]. Default: no limit.
 func WithTimeLimit(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
-		job.TimeLimitMs = milliseconds(d)
+		job.TimeLimitMs = core.Milliseconds(d)
 		return cmp.Or(timeAllowed("time_limit", d), spanWithinDay("time_limit", d))
 	})
 }
@@ -357,9 +341,4 @@ func atMost(field, text string, bytes int) error {
 	return nil
 }
 
-// milliseconds rounds up, so that nothing starts or ends early.
-func milliseconds(d time.Duration) int64 {
-	return int64((d + time.Millisecond - 1) / time.Millisecond)
-}
-
-func durationText(d time.Duration) string { return fmt.Sprintf("%dms", milliseconds(d)) }
+func durationText(d time.Duration) string { return fmt.Sprintf("%dms", core.Milliseconds(d)) }

@@ -4,10 +4,10 @@ package corvo
 
 import (
 	"context"
-	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 )
 
 // Ended reports whether the job is completed, dead or cancelled.
@@ -25,7 +25,7 @@ const (
 // ReadResult decodes the job's result into the value that result points to, and leaves the value unchanged if there is
 // no result. It fails with [InvalidJSON] if the result does not fit the value's type.
 func (j *JobInfo) ReadResult(result any) error {
-	if err := unmarshal(string(j.Result), result); err != nil {
+	if err := core.Unmarshal(string(j.Result), result); err != nil {
 		return &Error{Reason: InvalidJSON, Code: "invalid_argument", Message: "result of job " + j.ID + ": " + err.Error(), cause: err}
 	}
 	return nil
@@ -66,16 +66,7 @@ func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 			jobs = append(jobs, Ptr(decodeJobInfo(job)))
 		}
 	}
-	return jobs, damagedError(damaged)
-}
-
-// damagedError names the jobs that a response has left out. It returns nil if there are none.
-func damagedError(ids []string) error {
-	if len(ids) == 0 {
-		return nil
-	}
-	message := "these jobs are damaged on the server's disk: " + strings.Join(ids, ", ")
-	return &Error{Reason: "DATA_LOST", Code: "data_loss", Message: message}
+	return jobs, public(core.DamagedError(damaged))
 }
 
 // Revision holds the changes to a held job. Set at least one field.

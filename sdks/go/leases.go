@@ -5,13 +5,13 @@ package corvo
 import (
 	"context"
 	"fmt"
-	"math"
 	"time"
 	"unicode/utf8"
 
-	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/worker"
 )
 
 // The calls in this file are what a [Worker] does for its jobs. Use them to process jobs without one.
@@ -37,7 +37,7 @@ type FetchOptions struct {
 // Finish each job with [Client.Ack], [Client.Fail] or [Client.Release], and renew long leases with [Client.Heartbeat].
 func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error) {
 	for _, queue := range o.Queues {
-		if _, err := checkedQueue(queue); err != nil {
+		if err := checkQueue(queue); err != nil {
 			return nil, err
 		}
 	}
@@ -59,15 +59,15 @@ func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error)
 		Queues:        o.Queues,
 		WorkerId:      o.WorkerID,
 		Hostname:      o.Hostname,
-		LeaseDuration: seconds(o.Lease),
+		LeaseDuration: core.Seconds(o.Lease),
 		Count:         int32(max(1, o.Count)),
 	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.o.timeout+o.Wait)
+		ctx, cancel = context.WithTimeout(ctx, c.o.Timeout+o.Wait)
 		defer cancel()
 	}
-	answer, err := call(ctx, c, waitingFetch(c, o.Wait), request)
+	answer, err := call(ctx, c, c.conn.WaitingFetch(o.Wait), request)
 	if err != nil {
 		return nil, err
 	}
@@ -76,21 +76,6 @@ func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error)
 		jobs[i] = newDelivery(c, job)
 	}
 	return jobs, nil
-}
-
-// waitingFetch is FetchBatch with a wait of its own. A server waits until 50 ms before the deadline that it is told. If it
-// needs longer than that to lease the jobs, the request times out. The retry then gets more time, and returns those jobs.
-func waitingFetch(c *Client, wait time.Duration) method[corvov1.FetchBatchRequest, corvov1.FetchBatchResponse] {
-	margin := 50 * time.Millisecond
-	return func(ctx context.Context, request *connect.Request[corvov1.FetchBatchRequest]) (*connect.Response[corvov1.FetchBatchResponse], error) {
-		t := ctx.Value(targetKey{}).(target)
-		t.kind, t.deadline = requestWait, wait+margin
-		response, err := c.rpc.worker.FetchBatch(onto(ctx, t), request)
-		if connect.CodeOf(err) == connect.CodeDeadlineExceeded {
-			margin = min(4*margin, 10*time.Second)
-		}
-		return response, err
-	}
 }
 
 // AckOptions is what a worker reports with a finished job.
@@ -226,7 +211,7 @@ func failRequest(id, message string, o FailOptions) (*corvov1.FailRequest, error
 		if err := span("retry_after", *o.RetryAfter); err != nil {
 			return nil, err
 		}
-		after := milliseconds(*o.RetryAfter)
+		after := core.Milliseconds(*o.RetryAfter)
 		request.RetryAfterMs = &after
 	}
 	return request, nil
@@ -270,7 +255,7 @@ func releaseRequest(id string, o ReleaseOptions, isUnstarted bool) (*corvov1.Rel
 	}
 	checkpoint, err := jsonText("checkpoint", o.Checkpoint)
 	return &corvov1.ReleaseRequest{
-		JobId: id, Fence: o.Fence, CheckpointJson: checkpoint, DelayMs: milliseconds(o.Delay), Cancel: o.Cancel,
+		JobId: id, Fence: o.Fence, CheckpointJson: checkpoint, DelayMs: core.Milliseconds(o.Delay), Cancel: o.Cancel,
 		Reason: fit(o.Reason), CountAttempt: o.CountAttempt, Unstarted: isUnstarted, Limits: limits,
 	}, err
 }
@@ -304,13 +289,13 @@ type HeartbeatResult struct {
 func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Heartbeat) (map[string]HeartbeatResult, error) {
 	request := &corvov1.HeartbeatRequest{Jobs: make(map[string]*corvov1.HeartbeatJobUpdate, len(jobs))}
 	for id, beat := range jobs {
-		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, LeaseDuration: seconds(beat.Lease), Usage: beat.Usage.wire()}
+		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, LeaseDuration: core.Seconds(beat.Lease), Usage: beat.Usage.wire()}
 		var err error
-		if update.ProgressJson, err = objectText("progress", beat.Progress); err != nil {
-			return nil, err
+		if update.ProgressJson, err = core.ObjectText("progress", beat.Progress); err != nil {
+			return nil, public(err)
 		}
-		if update.CheckpointJson, err = objectText("checkpoint", beat.Checkpoint); err != nil {
-			return nil, err
+		if update.CheckpointJson, err = core.ObjectText("checkpoint", beat.Checkpoint); err != nil {
+			return nil, public(err)
 		}
 		request.Jobs[id] = update
 	}
@@ -325,16 +310,12 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Heartbeat) (map[
 	return results, nil
 }
 
-func seconds(d time.Duration) int32 { return int32(math.Ceil(d.Seconds())) }
-
 func heartbeatResultOf(job *corvov1.HeartbeatJobResponse) HeartbeatResult {
-	// If a budget has just stopped the job, the server still says "ok", but does not renew the lease.
-	isStopped := job.BudgetExceeded && job.LeaseExpiresAt == nil
-	return HeartbeatResult{job.Status != "ok" || isStopped, convert.TimeOf(job.LeaseExpiresAt), job.BudgetExceeded}
+	return HeartbeatResult{worker.IsLost(job), convert.TimeOf(job.LeaseExpiresAt), job.BudgetExceeded}
 }
 
 // fit truncates text to 64 KiB, and replaces invalid UTF-8, which protobuf rejects.
 func fit(text string) string {
 	const bytesMax = 64 << 10
-	return validText(text[:min(len(text), bytesMax)])
+	return core.ValidText(text[:min(len(text), bytesMax)])
 }

@@ -12,6 +12,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 )
 
 // LimitReport tells one of a job's limits what happened during an attempt. Use it for jobs that you leased with
@@ -29,7 +30,7 @@ type LimitReport struct {
 func encodeLimitReports(reports []LimitReport) (messages []*corvov1.LimitReport, err error) {
 	for i, report := range reports {
 		err = spanWithinDay("pause", report.Pause)
-		message := &corvov1.LimitReport{Name: report.Name, PauseMs: milliseconds(report.Pause)}
+		message := &corvov1.LimitReport{Name: report.Name, PauseMs: core.Milliseconds(report.Pause)}
 		if report.Cost != nil {
 			message.Cost, err = Ptr(uint32(*report.Cost)), cmp.Or(err, checkCost(*report.Cost, 0))
 		}

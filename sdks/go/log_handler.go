@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
 )
 
 // NewLogHandler returns a handler that passes each record on to next, and copies it to a job's output if it was logged with
@@ -60,7 +61,7 @@ func (h logHandler) Handle(ctx context.Context, record slog.Record) error {
 	s, _ := ctx.Value(scopeKey{}).(*scope)
 	if s = cmp.Or(s, h.bound); s != nil {
 		fields := h.fields(ctx, record)
-		text := truncated(validText(record.Message), entryBytesMax-len(fields))
+		text := truncated(core.ValidText(record.Message), entryBytesMax-len(fields))
 		s.write(&corvov1.OutputEntry{Kind: corvov1.OutputKind_OUTPUT_KIND_LOG, Level: levelName(record.Level), Text: text, DataJson: fields})
 	}
 	if h.next == nil {
@@ -78,7 +79,7 @@ func (h logHandler) fields(ctx context.Context, record slog.Record) string {
 	}
 	record.Time, record.Level, record.Message = time.Time{}, slog.LevelInfo, ""
 	_ = encoder.Handle(ctx, record) // a strings.Builder never fails
-	fields, hasFields := strings.CutPrefix(validText(line.String()), `{"level":"INFO","msg":"",`)
+	fields, hasFields := strings.CutPrefix(core.ValidText(line.String()), `{"level":"INFO","msg":"",`)
 	switch {
 	case !hasFields:
 		return ""

@@ -184,7 +184,7 @@ func TestAWorkerIsListedWithTheVersionOfItsProgram(t *testing.T) {
 	client, queue := connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithWorkerID(queue), corvo.WithVersion("1.9.2"))
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[int]) error {
-		worker.Introduce(ctx)
+		worker.Inner().Introduce(ctx)
 		workers, err := admin.New(client).Workers(ctx)
 		for _, w := range workers {
 			if w.ID == queue {

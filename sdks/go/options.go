@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"time"
 
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
@@ -19,25 +21,11 @@ import (
 type ClientOption func(*clientOptions)
 
 type clientOptions struct {
-	hasDefaultURL bool // neither an option nor a variable names a server
-	url           string
-	apiKey        string
-	namespace     string
-	headers       [][2]string
-	bearer        func(context.Context) (string, error)
-	tls           *tls.Config
-	transport     Transport
-	roundTripper  http.RoundTripper
+	transport.Options
+	transport Transport
 	// followLeader is text, so that check can reject a wrong value of the environment variable.
 	followLeader string
-	timeout      time.Duration
-	tries        int
-	backoff      backoff
 	trace        func(context.Context) string
-	// A silent connection gets a PING after pingAfter, and is closed if pingTimeout then passes without a response.
-	pingAfter, pingTimeout time.Duration
-	// answerTime is how long the response to a frame may take, beyond the wait that the frame asks for.
-	answerTime time.Duration
 	// hasNamespace tells an empty namespace from one that was not set.
 	hasNamespace bool
 }
@@ -45,29 +33,32 @@ type clientOptions struct {
 func defaultClientOptions() *clientOptions {
 	namespace, hasNamespace := os.LookupEnv("CORVO_NAMESPACE")
 	return &clientOptions{
-		hasDefaultURL: os.Getenv("CORVO_SERVER") == "",
-		url:           cmp.Or(os.Getenv("CORVO_SERVER"), "http://localhost:8080"),
-		apiKey:        os.Getenv("CORVO_API_KEY"),
-		namespace:     namespace,
-		hasNamespace:  hasNamespace,
-		transport:     Transport(cmp.Or(os.Getenv("CORVO_TRANSPORT"), string(TransportAuto))),
-		followLeader:  cmp.Or(os.Getenv("CORVO_FOLLOW_LEADER"), "true"),
-		timeout:       30 * time.Second,
-		tries:         30,
-		backoff:       defaultBackoff,
-		pingAfter:     6 * time.Second, pingTimeout: 5 * time.Second,
-		answerTime: 30 * time.Second,
+		Options: transport.Options{
+			URL:           cmp.Or(os.Getenv("CORVO_SERVER"), "http://localhost:8080"),
+			HasDefaultURL: os.Getenv("CORVO_SERVER") == "",
+			APIKey:        os.Getenv("CORVO_API_KEY"),
+			Namespace:     namespace,
+			Timeout:       30 * time.Second,
+			Tries:         30,
+			Backoff:       core.Backoff{Base: 50 * time.Millisecond, Max: 5 * time.Second},
+			PingAfter:     6 * time.Second,
+			PingTimeout:   5 * time.Second,
+			AnswerTime:    30 * time.Second,
+		},
+		hasNamespace: hasNamespace,
+		transport:    Transport(cmp.Or(os.Getenv("CORVO_TRANSPORT"), string(TransportAuto))),
+		followLeader: cmp.Or(os.Getenv("CORVO_FOLLOW_LEADER"), "true"),
 	}
 }
 
 // check returns an error with the name of the option that is out of range.
 func (o *clientOptions) check() error {
 	// For the server's admin, a request without a namespace applies to all namespaces.
-	if o.hasNamespace && o.namespace == "" {
+	if o.hasNamespace && o.Namespace == "" {
 		return invalid("namespace", "(CORVO_NAMESPACE) is empty; name a namespace, or leave it unset")
 	}
-	if o.timeout < time.Millisecond {
-		return invalid("timeout", fmt.Sprintf("must be at least 1ms, not %v", o.timeout))
+	if o.Timeout < time.Millisecond {
+		return invalid("timeout", fmt.Sprintf("must be at least 1ms, not %v", o.Timeout))
 	}
 	if o.transport != TransportAuto && o.transport != TransportHTTP1 {
 		return invalid("transport", fmt.Sprintf(`(CORVO_TRANSPORT) must be "auto" or "http1", not %q`, o.transport))
@@ -75,11 +66,11 @@ func (o *clientOptions) check() error {
 	if o.followLeader != "true" && o.followLeader != "false" {
 		return invalid("follow_leader", fmt.Sprintf(`(CORVO_FOLLOW_LEADER) must be "true" or "false", not %q`, o.followLeader))
 	}
-	if o.tries < 1 {
-		return invalid("tries", fmt.Sprintf("must be at least 1, not %d", o.tries))
+	if o.Tries < 1 {
+		return invalid("tries", fmt.Sprintf("must be at least 1, not %d", o.Tries))
 	}
-	if b := o.backoff; b.base < time.Millisecond || b.max < b.base || b.max > time.Hour {
-		return invalid("retry_wait", fmt.Sprintf("must be two durations from 1ms to 1h, with the shorter one first, not %v and %v", b.base, b.max))
+	if b := o.Backoff; b.Base < time.Millisecond || b.Max < b.Base || b.Max > time.Hour {
+		return invalid("retry_wait", fmt.Sprintf("must be two durations from 1ms to 1h, with the shorter one first, not %v and %v", b.Base, b.Max))
 	}
 	return nil
 }
@@ -87,34 +78,34 @@ func (o *clientOptions) check() error {
 // WithURL sets the server's URL. For a cluster, separate several URLs with commas; when one node does not respond, the
 // client uses the next. Default: the environment variable CORVO_SERVER, or else http://localhost:8080.
 func WithURL(url string) ClientOption {
-	return func(o *clientOptions) { o.url, o.hasDefaultURL = url, false }
+	return func(o *clientOptions) { o.URL, o.HasDefaultURL = url, false }
 }
 
 // WithAPIKey sets the API key. Default: the environment variable CORVO_API_KEY.
-func WithAPIKey(key string) ClientOption { return func(o *clientOptions) { o.apiKey = key } }
+func WithAPIKey(key string) ClientOption { return func(o *clientOptions) { o.APIKey = key } }
 
 // WithBearerToken sets a function that returns the bearer token of each call, for example a cached token of an identity
 // provider. If it fails, the call fails with the reason [Unavailable] after the usual retries. Because the token can
 // depend on the caller's context, such a client sends each [Client.Enqueue] as a request of its own. Default: no token.
 func WithBearerToken(token func(context.Context) (string, error)) ClientOption {
-	return func(o *clientOptions) { o.bearer = token }
+	return func(o *clientOptions) { o.Bearer = token }
 }
 
 // WithHeader adds a header to all requests, for example for a gateway in front of the server. Default: none.
 func WithHeader(name, value string) ClientOption {
-	return func(o *clientOptions) { o.headers = append(o.headers, [2]string{name, value}) }
+	return func(o *clientOptions) { o.Headers = append(o.Headers, [2]string{name, value}) }
 }
 
 // WithNamespace sets the namespace to work in, which must exist. Default: the environment variable CORVO_NAMESPACE, or
 // else the API key's namespace.
 func WithNamespace(name string) ClientOption {
-	return func(o *clientOptions) { o.namespace, o.hasNamespace = name, true }
+	return func(o *clientOptions) { o.Namespace, o.hasNamespace = name, true }
 }
 
 // WithTLS sets the TLS configuration for https URLs. If it has no root or client certificates, they are read from the
 // PEM files in CORVO_CA_CERT, CORVO_CLIENT_CERT and CORVO_CLIENT_KEY. By default, the client trusts the system's
 // authorities.
-func WithTLS(config *tls.Config) ClientOption { return func(o *clientOptions) { o.tls = config } }
+func WithTLS(config *tls.Config) ClientOption { return func(o *clientOptions) { o.TLS = config } }
 
 // Transport selects how the client talks to the server.
 type Transport string
@@ -143,22 +134,22 @@ func WithFollowLeader(follow bool) ClientOption {
 // effect. The client uses streams only if the transport supports HTTP/2, without TLS for http addresses. Default: the
 // client's own transport.
 func WithRoundTripper(roundTripper http.RoundTripper) ClientOption {
-	return func(o *clientOptions) { o.roundTripper = roundTripper }
+	return func(o *clientOptions) { o.RoundTripper = roundTripper }
 }
 
 // WithTimeout sets the time limit for a call, including its retries. If the call's context has a deadline, that
 // deadline applies instead. The minimum is 1ms. Default: 30s.
-func WithTimeout(d time.Duration) ClientOption { return func(o *clientOptions) { o.timeout = d } }
+func WithTimeout(d time.Duration) ClientOption { return func(o *clientOptions) { o.Timeout = d } }
 
 // WithTries sets how many times a request is tried at most. Use 1 to turn retries off. Default: 30, which is enough for
 // about a minute, so that the call's time limit normally ends the retries.
-func WithTries(n int) ClientOption { return func(o *clientOptions) { o.tries = n } }
+func WithTries(n int) ClientOption { return func(o *clientOptions) { o.Tries = n } }
 
 // WithRetryWait sets the delay between two tries of a request. The delay is random, below a limit that starts at first
 // and doubles up to longest. Both must be between 1ms and 1h. Default: 50ms and 5s. For the delay between a job's
 // attempts, see [WithBackoff].
 func WithRetryWait(first, longest time.Duration) ClientOption {
-	return func(o *clientOptions) { o.backoff = backoff{first, longest} }
+	return func(o *clientOptions) { o.Backoff = core.Backoff{Base: first, Max: longest} }
 }
 
 // WithTraceContext sets a function that extracts the W3C trace context from a call's context. New jobs carry it, so
@@ -199,17 +190,19 @@ func (f fieldOption) misplaced() *Error {
 // WithNote records why you made a change, in at most 4 KiB. The note appears in the audit log and in events. It is valid
 // for Cancel, Hold, Approve and Reject, and for PauseQueue and Search.Bulk in package admin.
 // Other calls fail with [InvalidArgument].
-func WithNote(note string) CallOption { return fieldOption{"WithNote", "note", validText(note)} }
+func WithNote(note string) CallOption { return fieldOption{"WithNote", "note", core.ValidText(note)} }
 
 // WithHoldID names the hold or question that you reviewed, for [Client.Approve], [Client.Reject] and [Client.Revise]. The call
 // fails with [StaleHold] if the job no longer has it. You need this option to answer an [Approval] or to approve a
 // reservation. Default: the first of [JobInfo].Holds.
-func WithHoldID(id string) CallOption { return fieldOption{"WithHoldID", "hold_id", validText(id)} }
+func WithHoldID(id string) CallOption {
+	return fieldOption{"WithHoldID", "hold_id", core.ValidText(id)}
+}
 
 // WithFromStep makes [Client.Retry] or [Client.Revise] run this step again, and all steps that followed it. By default, a
 // job continues after its completed steps. A completed step that runs again gets a new [StepRun].Key.
 func WithFromStep(name string) CallOption {
-	return fieldOption{"WithFromStep", "from_step", validText(name)}
+	return fieldOption{"WithFromStep", "from_step", core.ValidText(name)}
 }
 
 // WithFromStart makes [Client.Retry] or [Client.Revise] run all steps again. The completed steps get new keys.

@@ -66,7 +66,7 @@ func TestOnlyATimeLimitExceedsTheContextsDeadline(t *testing.T) {
 		leaseLost(): context.Canceled,
 	} {
 		var got, cause error
-		w := NewWorker(nil)
+		w := NewWorker(new(Client))
 		HandleQueue(w, "q", func(ctx context.Context, job *Job[any]) error {
 			job.end(reason)
 			got, cause = ctx.Err(), context.Cause(ctx)

@@ -10,6 +10,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/transport"
 )
 
 // OutputKind is the kind of an [OutputEntry], which determines the fields that are set.
@@ -73,11 +74,13 @@ func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOpti
 		for _, option := range options {
 			option(&outputOptions{request})
 		}
-		stream := resumableStream[corvov1.ReadOutputRequest, corvov1.ReadOutputResponse]{client: c, open: c.rpc.output.ReadOutput, request: request}
-		if !request.Follow {
-			stream.tries = c.o.tries
+		stream := transport.ResumableStream[corvov1.ReadOutputRequest, corvov1.ReadOutputResponse]{
+			Client: c.conn, Open: c.rpc.output.ReadOutput, Request: request,
 		}
-		err := stream.read(ctx, func(response *corvov1.ReadOutputResponse) bool {
+		if !request.Follow {
+			stream.Tries = c.o.Tries
+		}
+		err := stream.Read(ctx, func(response *corvov1.ReadOutputResponse) bool {
 			for _, entry := range response.Entries {
 				if request.After = entry.Seq; !yield(outputEntryOf(entry), nil) {
 					return false
@@ -86,7 +89,7 @@ func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOpti
 			return true
 		})
 		if err != nil {
-			yield(OutputEntry{}, err)
+			yield(OutputEntry{}, publicError(err))
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/enqueue"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -51,8 +52,8 @@ func TestOtherListsAreNotPlain(t *testing.T) {
 		"no queue":        {Add(To("", 1))},
 		"no JSON":         {Add(To("q", json.RawMessage("[")))},
 		"no UTF-8":        {Add(To("q", json.RawMessage("\"\xff\"")))},
-		"a large payload": {Add(To("q", strings.Repeat("x", payloadBytesDefault)))},
-		"too many jobs":   slices.Repeat([]NewJob{plain}, jobsMax),
+		"a large payload": {Add(To("q", strings.Repeat("x", enqueue.PayloadBytesDefault)))},
+		"too many jobs":   slices.Repeat([]NewJob{plain}, enqueue.JobsMax),
 		"too many bytes":  slices.Repeat([]NewJob{Add(To("q", strings.Repeat("x", 200<<10)))}, 80),
 	} {
 		if appendPlainList(nil, append([]NewJob{plain}, jobs...), "") != nil {

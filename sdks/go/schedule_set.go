@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
 )
 
 // declareRetryTime is the wait after a declaration has failed.
@@ -52,25 +53,25 @@ func (w *Worker) declareSchedules() {
 	if w.o.scheduleSet == nil || *w.o.scheduleSet == "" {
 		return
 	}
-	for wasAccepted := false; w.stopping.Err() == nil; {
+	for wasAccepted := false; w.inner.Stopping.Err() == nil; {
 		response, err := w.declare()
 		if err == nil {
 			wasAccepted = true
 			// An empty response, whose body a proxy has lost, must not make this loop spin.
-			pause(w.stopping, cmp.Or(time.Duration(response.RepeatAfterMs)*time.Millisecond, declareRetryTime))
-		} else if e := toError(w.stopping, err); !wasAccepted && e.final() {
-			w.abort(e)
-		} else if w.stopping.Err() == nil {
+			core.Pause(w.inner.Stopping, cmp.Or(time.Duration(response.RepeatAfterMs)*time.Millisecond, declareRetryTime))
+		} else if e := toError(w.inner.Stopping, err); !wasAccepted && e.internal().IsFinal() {
+			w.inner.Abort(e)
+		} else if w.inner.Stopping.Err() == nil {
 			w.emit(WorkerEvent{Type: EventConnectionLost, During: "schedules", Err: e, RetryIn: declareRetryTime})
-			pause(w.stopping, declareRetryTime)
+			core.Pause(w.inner.Stopping, declareRetryTime)
 		}
 	}
 }
 
 func (w *Worker) declare() (*corvov1.DeclareSchedulesResponse, error) {
-	if err := w.client.checkVersion(w.stopping); err != nil {
+	if err := w.client.checkVersion(w.inner.Stopping); err != nil {
 		return nil, err
 	}
 	request := &corvov1.DeclareSchedulesRequest{Name: *w.o.scheduleSet, Schedules: w.schedules, AllowEmpty: true}
-	return call(w.stopping, w.client, w.client.rpc.schedule.DeclareSchedules, request)
+	return call(w.inner.Stopping, w.client, w.client.rpc.schedule.DeclareSchedules, request)
 }

@@ -65,5 +65,5 @@ func scheduleRequest(name, cron string, payload Payload, schedule Schedule) (*co
 	if schedule.Jitter != 0 {
 		request.Jitter = durationText(schedule.Jitter)
 	}
-	return request, check.Err
+	return request, public(check.Err)
 }

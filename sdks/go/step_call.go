@@ -13,6 +13,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 )
 
 // Child is a job that [Start] has enqueued. R is the type of its result.
@@ -185,8 +186,8 @@ func newChildren[R any](payloads []Payload, options []EnqueueOption, detached bo
 // fingerprintOf identifies a job's queue and payload, whatever the order of the payload's keys.
 func fingerprintOf(job *corvov1.EnqueueRequest) string {
 	var payload any
-	_ = unmarshal(cmp.Or(job.PayloadJson, "{}"), &payload) // it has just been encoded
-	sorted, _ := marshal(payload)
+	_ = core.Unmarshal(cmp.Or(job.PayloadJson, "{}"), &payload) // it has just been encoded
+	sorted, _ := core.Marshal(payload)
 	hash := sha256.Sum256(append([]byte(job.Queue+"\n"), sorted...))
 	return hex.EncodeToString(hash[:8])
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/worker"
 )
 
 // StepOption is an option of [Step].
@@ -147,7 +149,7 @@ func (s *StepRun) run(do stepFunction) *outcome {
 		return misuse(InvalidArgument, s.Name, fmt.Sprintf("must have 1 to 1000 attempts, not %d", *s.maxAttempts))
 	case s.timeout != nil && *s.timeout <= 0:
 		return misuse(InvalidArgument, s.Name, fmt.Sprintf("needs a positive timeout, not %v", *s.timeout))
-	case e.job.worker.stopping.Err() != nil: // the shutdown timeout could cut a new function short
+	case e.job.worker.inner.Stopping.Err() != nil: // the shutdown timeout could cut a new function short
 		return &outcome{kind: outcomeRelease, cause: shuttingDown()}
 	}
 	ctx, stop := context.WithCancelCause(c.ctx)
@@ -241,7 +243,7 @@ func (s *StepRun) awaitFunction(ctx context.Context, do stepFunction) (any, erro
 		defer cancel()
 	}
 	var value any
-	err, returned := errGoexit, make(chan struct{})
+	err, returned := worker.ErrGoexit, make(chan struct{})
 	go func() {
 		defer close(returned)
 		value, err = s.callFunction(ctx, do)
@@ -253,7 +255,7 @@ func (s *StepRun) awaitFunction(ctx context.Context, do stepFunction) (any, erro
 	timeout, hasTimedOut := context.Cause(ctx).(*stepTimeout)
 	var graceOver <-chan time.Time
 	if hasTimedOut {
-		graceOver = time.After(s.call.e.job.worker.o.stuckGrace)
+		graceOver = time.After(s.call.e.job.worker.o.StuckGrace)
 	}
 	select {
 	case <-returned:
@@ -340,7 +342,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 		case isFinished(e.record(s.Name)):
 			return nil
 		default:
-			return cmp.Or(o, rejectedStep(s.Name, errIncomplete))
+			return cmp.Or(o, rejectedStep(s.Name, publicError(core.ErrIncomplete)))
 		}
 	}
 	if run.Usage != nil { // Without a report, the server charges the whole reservation when this attempt ends.
@@ -360,7 +362,7 @@ func (s *StepRun) noteWithdrawal() {
 
 // checkNewResult decodes a result as a replay would, so that a result which does not fit its type is never stored.
 func (s *StepRun) checkNewResult(text string) error {
-	err := recoverPanic(func() error { return unmarshal(text, reflect.New(s.resultType).Interface()) })
+	err := recoverPanic(func() error { return core.Unmarshal(text, reflect.New(s.resultType).Interface()) })
 	if err == nil {
 		return nil
 	}
@@ -377,7 +379,7 @@ func (c *stepCall) decode(record *corvov1.StepRecord, result any) error {
 }
 
 func decodeResult(record *corvov1.StepRecord, result any) error {
-	if err := recoverPanic(func() error { return unmarshal(record.ResultJson, result) }); err != nil {
+	if err := recoverPanic(func() error { return core.Unmarshal(record.ResultJson, result) }); err != nil {
 		return fmt.Errorf("does not fit the type %v (%w)", reflect.TypeOf(result).Elem(), err)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/worker"
 )
 
 // stepCall is one call of a function such as Step, Sleep or Child.Result.
@@ -102,7 +103,7 @@ func (c *stepCall) start(work func() *outcome) error {
 
 // whileBusy calls work, which may run the application's MarshalJSON methods, and then ends the call's busy time.
 func (c *stepCall) whileBusy(work func() *outcome) {
-	e, o := c.e, &outcome{kind: outcomeFail, cause: errGoexit}
+	e, o := c.e, &outcome{kind: outcomeFail, cause: worker.ErrGoexit}
 	defer func() {
 		e.mu.Lock()
 		defer e.mu.Unlock()

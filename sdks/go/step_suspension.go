@@ -16,6 +16,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
 )
 
 // branchTimeMax is how long an execution waits for a goroutine that is known to be at work.
@@ -175,12 +176,12 @@ func (e *execution) noteLateCall(c *stepCall) {
 		go func() {
 			e.reporting.Lock()
 			defer e.reporting.Unlock()
-			_, _ = w.updateSteps(w.over, update) // it fails if the job has been woken since
+			_, _ = w.updateSteps(w.inner.Over, update) // it fails if the job has been woken since
 		}()
 	}
 }
 
-func (e *execution) lateMs() uint32 { return uint32(milliseconds(min(e.lateness, time.Hour))) }
+func (e *execution) lateMs() uint32 { return uint32(core.Milliseconds(min(e.lateness, time.Hour))) }
 
 // sendSuspension gives up a job's lease until the steps that it waits for have finished.
 func (w *Worker) sendSuspension(d *Delivery, o *outcome) *Error {
@@ -192,7 +193,7 @@ func (w *Worker) sendSuspension(d *Delivery, o *outcome) *Error {
 	e.mu.Unlock()
 	limits, _ := encodeLimitReports(d.limitReports(o)) // Charge has checked them
 	update.Suspend = &corvov1.Suspension{Steps: update.Suspend.Steps, Count: update.Suspend.Count, Limits: limits}
-	if _, err := w.updateSteps(w.over, update); err != nil && err.stepAction != actionLeaseLost {
+	if _, err := w.updateSteps(w.inner.Over, update); err != nil && err.stepAction != actionLeaseLost {
 		return err // a suspension whose response was lost has already released the lease
 	}
 	return nil
@@ -204,14 +205,14 @@ func (w *Worker) suspend(d *Delivery, o *outcome) {
 		w.fail(d, outcomeOf(fmt.Errorf("cannot suspend the job: %w", err)))
 		return
 	}
-	w.forget(d)
+	w.inner.Forget(&d.leased)
 	w.emit(WorkerEvent{Type: EventSuspended, Job: d})
 }
 
 // endContext cancels the context of a handler that has returned. After a suspension, a goroutine that the handler has left
 // behind first gets the time to reach its step, because the job may be waiting for just that step.
 func (d *Delivery) endContext(end ending) {
-	if cancel := d.cancel; end.outcome != nil && end.outcome.kind == outcomeSuspend {
+	if cancel := d.leased.Cancel; end.outcome != nil && end.outcome.kind == outcomeSuspend {
 		time.AfterFunc(branchTimeMax, func() { cancel(nil) })
 	} else {
 		cancel(nil)

@@ -11,6 +11,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -79,7 +80,7 @@ func Approval(ctx context.Context, name, question string, timeout time.Duration)
 	if question == "" {
 		return Answer{}, invalidStep(ctx, name, "needs a question")
 	}
-	record, err := waitStep(ctx, name, &corvov1.StepWait{Question: validText(question), TimeoutMs: timeoutMs(timeout)}, nil)
+	record, err := waitStep(ctx, name, &corvov1.StepWait{Question: core.ValidText(question), TimeoutMs: timeoutMs(timeout)}, nil)
 	if err != nil {
 		return Answer{}, err
 	}
@@ -144,7 +145,7 @@ func waitUpTo(timeout time.Duration) *corvov1.StepWait {
 
 // timeoutMs converts a timeout. One that is too long stays too long, but cannot overflow.
 func timeoutMs(timeout time.Duration) *int64 {
-	return Ptr(milliseconds(min(max(0, timeout), 2*MaxWait)))
+	return Ptr(core.Milliseconds(min(max(0, timeout), 2*MaxWait)))
 }
 
 // waitStep starts a wait unless it is recorded, and returns its record when it has completed. If readSignal is set, it gets

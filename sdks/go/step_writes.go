@@ -9,6 +9,8 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -28,29 +30,27 @@ type stepWrites struct {
 }
 
 // sendStepUpdates sends the updates of many jobs, and keeps retrying during an outage.
-func (w *Worker) sendStepUpdates(updates []*corvov1.StepUpdate) ([]*corvov1.StepUpdateResult, *Error) {
-	response, err := callUntilDone(w.over, w.client, w.client.rpc.step.WriteSteps, &corvov1.WriteStepsRequest{Updates: updates})
-	if err != nil {
-		return nil, toError(w.over, err)
-	}
-	return response.Results, nil
+func (w *Worker) sendStepUpdates(updates []*corvov1.StepUpdate) ([]*corvov1.StepUpdateResult, error) {
+	response, err := callUntilDone(w.inner.Over, w.client, w.client.rpc.step.WriteSteps, &corvov1.WriteStepsRequest{Updates: updates})
+	return response.GetResults(), err
 }
 
 // updateSteps sends one job's update, and sends it again for as long as that may help.
 func (w *Worker) updateSteps(ctx context.Context, update *corvov1.StepUpdate) (*corvov1.StepUpdateResult, *Error) {
-	bytes := proto.Size(update) + bytesPerElement*len(update.Steps)
+	bytes := proto.Size(update) + core.BytesPerElement*len(update.Steps)
 	for failures := 0; ; failures++ {
-		result, err := w.stepUpdates.do(ctx, update, bytes)
+		result, failure := w.stepUpdates.Do(ctx, update, bytes)
+		var err *Error
 		switch {
-		case err != nil:
-			err = requestRejection(*err, update)
+		case failure != nil:
+			err = requestRejection(*toError(ctx, failure), update)
 		case result.Error == nil:
 			return result, nil
 		default:
-			err = frameError(result.Error)
+			err = publicError(transport.FrameError(result.Error))
 			err.stepAction, err.RetryAfter = result.Action, time.Duration(result.RetryAfterMs)*time.Millisecond
 		}
-		if err.stepAction != actionResend || w.client.life.Err() != nil || !w.retryLater(ctx, "step", err, failures) {
+		if err.stepAction != actionResend || w.client.conn.Life.Err() != nil || !w.inner.RetryLater(ctx, "step", err, err.RetryAfter, failures) {
 			return nil, err
 		}
 	}
@@ -64,22 +64,22 @@ func requestRejection(err Error, update *corvov1.StepUpdate) *Error {
 		err.stepAction = actionResend
 	case hasResult && (err.Reason == TooLarge || err.Reason == PayloadTooLarge):
 		err.stepAction = actionFailStep
-	case err.rejectsContent():
+	case err.internal().RejectsContent():
 		err.stepAction = actionDiscard
 	}
 	return &err
 }
 
 // load brings the cached records up to date before the handler starts.
-func (e *execution) load() (err *Error) {
+func (e *execution) load() (err error) {
 	// An empty update shares its request with other jobs, whereas a read would need one request for each job.
 	if e.cursor() != e.job.stepsCursor {
-		_, err = e.writes.do(e.lease, stepWrites{}, 0)
+		_, err = e.writes.Do(e.lease, stepWrites{}, 0)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.beginReplay()
-	return err
+	return public(err)
 }
 
 // refresh reads the records after a heartbeat has shown that they have changed, because a wait may be over or the job may
@@ -106,7 +106,7 @@ func (e *execution) startReading() {
 	if e.outcome == nil && !e.isReading {
 		e.busy, e.isReading = e.busy+1, true
 		go func() {
-			_, _ = e.writes.do(e.lease, stepWrites{}, 0) // after an error, the suspension finds the changes
+			_, _ = e.writes.Do(e.lease, stepWrites{}, 0) // after an error, the suspension finds the changes
 			e.mu.Lock()
 			defer e.mu.Unlock()
 			e.busy, e.isReading = e.busy-1, false
@@ -123,10 +123,10 @@ func (e *execution) write(name string, writes ...*corvov1.StepWrite) *outcome {
 func (e *execution) tryWrite(writes ...*corvov1.StepWrite) *Error {
 	for len(writes) > 0 {
 		var invalidText error // would fail a request that other jobs share
-		count, bytes := batchPrefix(writes, func(write *corvov1.StepWrite) int {
+		count, bytes := core.BatchPrefix(writes, func(write *corvov1.StepWrite) int {
 			encoded, err := proto.Marshal(write)
 			invalidText = errors.Join(invalidText, err)
-			return len(encoded) + bytesPerElement
+			return len(encoded) + core.BytesPerElement
 		})
 		if invalidText != nil {
 			return &Error{Reason: InvalidArgument, Message: invalidText.Error(), stepAction: actionDiscard}
@@ -135,8 +135,8 @@ func (e *execution) tryWrite(writes ...*corvov1.StepWrite) *Error {
 		if writes = writes[count:]; part.writes[0].Call != nil {
 			part.further = len(writes)
 		}
-		if _, err := e.writes.do(e.lease, part, bytes); err != nil {
-			return err
+		if _, err := e.writes.Do(e.lease, part, bytes); err != nil {
+			return toError(e.lease, err)
 		}
 	}
 	return nil
@@ -160,7 +160,7 @@ func rejectedStep(name string, err *Error) *outcome {
 // send makes one update from the writes of parallel steps, and applies the response.
 func (e *execution) send(parts []stepWrites) ([]struct{}, *Error) {
 	d := e.job
-	d.flushOutput(e.lease)
+	d.leased.FlushOutput(e.lease)
 	update := &corvov1.StepUpdate{JobId: d.ID, Fence: d.Fence}
 	for _, part := range parts {
 		update.Steps, update.FurtherSteps = append(update.Steps, part.writes...), update.FurtherSteps+uint32(part.further)

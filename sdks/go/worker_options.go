@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"corvo.dev/corvo/internal/worker"
 )
 
 // WorkerOption is an option of [NewWorker]. Options panic if their value is out of range.
@@ -21,36 +23,27 @@ type workerOption func(*workerOptions)
 func (set workerOption) applyToWorker(o *workerOptions) { set(o) }
 
 type workerOptions struct {
-	concurrency     int
-	prefetch        int
-	stuckGrace      time.Duration
-	lease           time.Duration
-	wait            time.Duration
-	strict          bool
-	shutdownTimeout time.Duration
-	shutdownSignals bool
-	workerID        string
-	hostname        string
-	version         string
-	health          string
-	scheduleSet     *string
-	onEvent         func(WorkerEvent)
-	onError         func(error) error
+	worker.Options
+	scheduleSet *string
+	onEvent     func(WorkerEvent)
+	onError     func(error) error
 }
 
 func defaultWorkerOptions() workerOptions {
 	hostname, _ := os.Hostname()
 	return workerOptions{
-		concurrency:     10,
-		prefetch:        adaptivePrefetch,
-		stuckGrace:      30 * time.Second,
-		lease:           time.Minute,
-		wait:            20 * time.Second,
-		shutdownTimeout: 25 * time.Second,
-		shutdownSignals: true,
-		workerID:        defaultWorkerID(hostname),
-		hostname:        hostname,
-		onEvent:         warnings(),
+		Options: worker.Options{
+			Concurrency:     10,
+			Prefetch:        worker.AdaptivePrefetch,
+			StuckGrace:      30 * time.Second,
+			Lease:           time.Minute,
+			Wait:            20 * time.Second,
+			ShutdownTimeout: 25 * time.Second,
+			ShutdownSignals: true,
+			WorkerID:        defaultWorkerID(hostname),
+			Hostname:        hostname,
+		},
+		onEvent: warnings(),
 	}
 }
 
@@ -68,7 +61,7 @@ func defaultWorkerID(hostname string) string {
 // WithConcurrency sets the maximum number of jobs that this worker runs at the same time, 1 to 10,000. Default: 10.
 func WithConcurrency(n int) WorkerOption {
 	mustBeWithin("WithConcurrency", n, 1, 10_000)
-	return workerOption(func(o *workerOptions) { o.concurrency = n })
+	return workerOption(func(o *workerOptions) { o.Concurrency = n })
 }
 
 // WithPrefetch sets a fixed number of jobs that the worker fetches beyond its free slots, 0 to 10,000. They wait in this
@@ -81,7 +74,7 @@ func WithConcurrency(n int) WorkerOption {
 // queue, because such a job must start when the server grants it.
 func WithPrefetch(n int) WorkerOption {
 	mustBeWithin("WithPrefetch", n, 0, 10_000)
-	return workerOption(func(o *workerOptions) { o.prefetch = n })
+	return workerOption(func(o *workerOptions) { o.Prefetch = n })
 }
 
 // WithStuckGrace sets how long a handler may keep its slot after its time limit or the cancellation of its job, 0 to 24h.
@@ -89,7 +82,7 @@ func WithPrefetch(n int) WorkerOption {
 // has slots, /livez fails. Default: 30s.
 func WithStuckGrace(d time.Duration) WorkerOption {
 	mustBeWithin("WithStuckGrace", d, 0, 24*time.Hour)
-	return workerOption(func(o *workerOptions) { o.stuckGrace = d })
+	return workerOption(func(o *workerOptions) { o.StuckGrace = d })
 }
 
 // WithLease sets how long a job stays reserved for this worker without a heartbeat, 3s to 24h. If the worker crashes,
@@ -97,19 +90,19 @@ func WithStuckGrace(d time.Duration) WorkerOption {
 // lease after a third of its duration. Default: 60s.
 func WithLease(d time.Duration) WorkerOption {
 	mustBeWithin("WithLease", d, 3*time.Second, 24*time.Hour)
-	return workerOption(func(o *workerOptions) { o.lease = d })
+	return workerOption(func(o *workerOptions) { o.Lease = d })
 }
 
 // WithWait sets how long each fetch request waits for a job when the queues are empty, 1ms to 60s. Default: 20s.
 func WithWait(d time.Duration) WorkerOption {
 	mustBeWithin("WithWait", d, time.Millisecond, time.Minute)
-	return workerOption(func(o *workerOptions) { o.wait = d })
+	return workerOption(func(o *workerOptions) { o.Wait = d })
 }
 
 // WithStrictOrder makes the worker serve a queue only when all queues whose handlers were registered earlier are empty.
 // By default, the queues take turns, or share the worker by [WithWeight].
 func WithStrictOrder() WorkerOption {
-	return workerOption(func(o *workerOptions) { o.strict = true })
+	return workerOption(func(o *workerOptions) { o.Strict = true })
 }
 
 // WithShutdownTimeout sets how long running jobs may take to finish during a shutdown, up to 24h. After that, their
@@ -117,7 +110,7 @@ func WithStrictOrder() WorkerOption {
 // Kubernetes' grace period of 30 seconds.
 func WithShutdownTimeout(d time.Duration) WorkerOption {
 	mustBeWithin("WithShutdownTimeout", d, 0, 24*time.Hour)
-	return workerOption(func(o *workerOptions) { o.shutdownTimeout = d })
+	return workerOption(func(o *workerOptions) { o.ShutdownTimeout = d })
 }
 
 // WithShutdownSignals sets whether SIGTERM and SIGINT shut the worker down. A second signal, at least 1 s later, ends
@@ -128,31 +121,31 @@ func WithShutdownTimeout(d time.Duration) WorkerOption {
 // your program has cancelled Run's context or called Stop by then. If your program handles these signals itself, do one of
 // those, or pass false.
 func WithShutdownSignals(on bool) WorkerOption {
-	return workerOption(func(o *workerOptions) { o.shutdownSignals = on })
+	return workerOption(func(o *workerOptions) { o.ShutdownSignals = on })
 }
 
 // WithWorkerID sets the worker's name in the dashboard and in "corvo worker list", 1 to 255 bytes. Default: host:pid.
 func WithWorkerID(id string) WorkerOption {
 	mustBeWithin("the length of the ID in WithWorkerID", len(id), 1, 255)
-	return workerOption(func(o *workerOptions) { o.workerID = id })
+	return workerOption(func(o *workerOptions) { o.WorkerID = id })
 }
 
 // WithHostname sets the host name that is shown for this worker, at most 255 bytes. Default: this machine's name.
 func WithHostname(name string) WorkerOption {
 	mustBeWithin("the length of the name in WithHostname", len(name), 0, 255)
-	return workerOption(func(o *workerOptions) { o.hostname = name })
+	return workerOption(func(o *workerOptions) { o.Hostname = name })
 }
 
 // WithVersion sets your application's version, such as "1.9.2", which is shown in the list of workers. It may have 64
 // bytes.
 func WithVersion(version string) WorkerOption {
 	mustBeWithin("the length of the version in WithVersion", len(version), 0, 64)
-	return workerOption(func(o *workerOptions) { o.version = version })
+	return workerOption(func(o *workerOptions) { o.Version = version })
 }
 
 // WithHealth serves /livez, /readyz and /metrics over HTTP at an address like ":9090" while the worker runs. Default: off.
 func WithHealth(address string) WorkerOption {
-	return workerOption(func(o *workerOptions) { o.health = address })
+	return workerOption(func(o *workerOptions) { o.Health = address })
 }
 
 // WithOnEvent sets a function that is called with each [WorkerEvent], for your logs and metrics. It must be fast and

@@ -16,10 +16,10 @@ package admin
 import (
 	"context"
 
-	"connectrpc.com/connect"
 	"corvo.dev/corvo"
-	"corvo.dev/corvo/internal/bridge"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -27,30 +27,29 @@ import (
 // settings, and fail after it is closed. For dry runs, pass the result of [corvo.Client.ValidateOnly]. To read what
 // another process has just written, pass the result of [corvo.Client.AtLeast].
 func New(client *corvo.Client) *Client {
-	core := bridge.Connect(client)
-	c := &Client{connection: connection{core, newStubs(core.HTTPClient, core.URL, core.SendLimit)}}
+	shared := core.Reveal(client)
+	c := &Client{connection: connection{shared, transport.Service(shared.Client, newStubs)}}
 	c.addGroups()
 	return c
 }
 
 // connection holds the private fields of the generated [Client].
 type connection struct {
-	core bridge.Connection
-	rpc  stubs
+	shared transport.Shared[corvo.CallOption]
+	rpc    stubs
 }
 
 // checkedCall sends a request and retries it, unless one of the call's arguments is invalid.
 func checkedCall[Request, Response any](
-	ctx context.Context, c *Client, check *convert.Check,
-	method func(context.Context, *connect.Request[Request]) (*connect.Response[Response], error),
+	ctx context.Context, c *Client, check *convert.Check, method transport.Method[Request, Response],
 	request *Request, options ...corvo.CallOption,
 ) (*Response, error) {
 	if check.Err != nil {
-		return nil, check.Err
+		return nil, c.shared.Public(check.Err)
 	}
-	response, err := c.core.Send(ctx, any(request).(proto.Message), options, func(ctx context.Context) (connect.AnyResponse, error) {
-		return method(ctx, connect.NewRequest(request))
-	})
-	typed, _ := response.(*Response) // The response is nil after an error.
-	return typed, err
+	if err := c.shared.Prepare(any(request).(proto.Message), options); err != nil {
+		return nil, err
+	}
+	response, err := transport.Call(ctx, c.shared.Client, method, request)
+	return response, c.shared.Public(err)
 }

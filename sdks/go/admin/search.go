@@ -11,8 +11,8 @@ import (
 
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/bridge"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -32,8 +32,8 @@ func (s *Search) Jobs(ctx context.Context, filter JobFilter) iter.Seq2[FoundJob,
 				return
 			}
 		}
-		if err := bridge.DamagedError(damaged); err != nil {
-			yield(FoundJob{}, err)
+		if err := core.DamagedError(damaged); err != nil {
+			yield(FoundJob{}, s.c.shared.Public(err))
 		}
 	}
 }
@@ -69,7 +69,7 @@ func (s *Search) Page(ctx context.Context, filter JobFilter, o PageOptions) (Fou
 		err = proto.Unmarshal(conditions, request)
 	}
 	if err != nil {
-		return FoundJobs{}, bridge.Invalid("filter", "is not valid: "+err.Error())
+		return FoundJobs{}, s.c.shared.Public(core.Invalid("filter", "is not valid: "+err.Error()))
 	}
 	request.Cursor, request.Limit, request.Sort = o.Cursor, check.Limit("limit", o.Limit, 1000), o.Sort
 	request.AllowPartial = o.AllowPartial
@@ -114,7 +114,7 @@ func (filter JobFilter) addTo(check *convert.Check, request *corvov1.BulkRequest
 
 func (preview BulkPreview) addTo(check *convert.Check, request *corvov1.BulkRequest) {
 	if request.Token = preview.Token; request.Token == "" {
-		check.Report(bridge.Invalid("token", "is empty; pass the result of Search.Preview"))
+		check.Report(core.Invalid("token", "is empty; pass the result of Search.Preview"))
 	}
 }
 
@@ -148,7 +148,7 @@ func (s *Search) Bulk(
 	ctx context.Context, action BulkAction, target BulkTarget, options ...corvo.CallOption,
 ) (BulkResult, error) {
 	if target.Jobs == nil {
-		return BulkResult{}, bridge.Invalid("jobs", "is required; set it to a JobFilter, JobIDs or a BulkPreview")
+		return BulkResult{}, s.c.shared.Public(core.Invalid("jobs", "is required; set it to a JobFilter, JobIDs or a BulkPreview"))
 	}
 	request := &corvov1.BulkRequest{
 		Action: string(action), MoveToQueue: target.MoveTo, Priority: string(target.Priority), Async: target.Background,
@@ -157,7 +157,7 @@ func (s *Search) Bulk(
 	check := new(convert.Check)
 	request.SpreadMs = convert.DurationIn[int64](check, "spread", target.Spread, time.Millisecond)
 	target.Jobs.addTo(check, request)
-	check.Report(bridge.CheckPriority(request.Priority))
+	check.Report(core.CheckPriority(request.Priority))
 	if target.ExpectedCount != nil {
 		request.ExpectedCount = check.Between("expected_count", *target.ExpectedCount, 0, math.MaxInt32)
 		if request.ExpectedCount == 0 && check.Err == nil {
@@ -180,7 +180,7 @@ func (s *Search) expectNoJobs(ctx context.Context, request *corvov1.BulkRequest)
 		}
 		count, request.Token, request.Filter = preview.Count, preview.Token, nil
 	} else if request.Token != "" {
-		return bridge.Invalid("expected_count", "cannot be 0 with a token; check the Count of the preview instead")
+		return s.c.shared.Public(core.Invalid("expected_count", "cannot be 0 with a token; check the Count of the preview instead"))
 	}
 	if count == 0 {
 		return nil

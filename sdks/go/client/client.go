@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
-	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/core"
 )
 
 // Client calls a server.
@@ -105,7 +105,7 @@ var exactBackoff = corvo.WithBackoff(corvo.Exponential)
 // Enqueue adds a job.
 func (c *Client) Enqueue(queue string, payload any, options ...EnqueueOption) (*EnqueueResult, error) {
 	return do(c, func(ctx context.Context) (*EnqueueResult, error) {
-		added, err := c.c.Enqueue(ctx, corvo.To(queue, bridge.Lenient(payload)), exactBackoff, all(options).option())
+		added, err := c.c.Enqueue(ctx, corvo.To(queue, core.Lenient(payload)), exactBackoff, all(options).option())
 		if err != nil {
 			return nil, err
 		}
@@ -129,7 +129,7 @@ func (c *Client) EnqueueBatch(jobs []BatchJob) (*BatchResult, error) {
 	return do(c, func(ctx context.Context) (*BatchResult, error) {
 		list := make([]corvo.NewJob, len(jobs))
 		for i, job := range jobs {
-			list[i] = corvo.Add(corvo.To(job.Queue, bridge.Lenient(job.Payload)), exactBackoff)
+			list[i] = corvo.Add(corvo.To(job.Queue, core.Lenient(job.Payload)), exactBackoff)
 		}
 		added, err := c.c.EnqueueMany(ctx, list...)
 		result := new(BatchResult)

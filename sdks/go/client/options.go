@@ -8,8 +8,8 @@ import (
 
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/bridge"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 )
 
 // EnqueueOption is an option of a job.
@@ -97,13 +97,13 @@ type chain struct {
 
 func (c chain) EditJob(job *corvov1.EnqueueRequest) error {
 	if len(c.steps) < 2 || len(c.steps) > 1000 {
-		return bridge.Invalid("chain.steps", fmt.Sprintf("must have 2 to 1000 steps, not %d", len(c.steps)))
+		return core.Invalid("chain.steps", fmt.Sprintf("must have 2 to 1000 steps, not %d", len(c.steps)))
 	}
 	check := new(convert.Check)
 	later := func(queue string, payload any) *corvov1.ChainStep {
-		text := check.JSON("chain.steps.payload", bridge.Lenient(payload))
-		if text != "" && text != "null" && !strings.HasPrefix(strings.TrimSpace(text), "{") {
-			check.Report(bridge.Invalid("chain.steps.payload", "must be a JSON object, because the server adds fields to it; use a struct or a map"))
+		text := check.JSON("chain.steps.payload", core.Lenient(payload))
+		if text != "" && text != "null" && !core.IsObject(text) {
+			check.Report(core.Invalid("chain.steps.payload", "must be a JSON object, because the server adds fields to it; use a struct or a map"))
 		}
 		options := &corvov1.JobOptions{RetryBackoff: string(corvo.EqualJitter)}
 		return &corvov1.ChainStep{Queue: check.Queue(queue), PayloadJson: text, Options: options}

@@ -17,7 +17,8 @@ import (
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
-	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -90,7 +91,7 @@ func Added(t testing.TB, client *corvo.Client) []Job {
 
 func recorderOf(t testing.TB, client *corvo.Client) *recorder {
 	t.Helper()
-	r, ok := bridge.Transport(client).(*recorder)
+	r, ok := core.Reveal(client).RoundTripper.(*recorder)
 	if !ok {
 		t.Fatal("corvotest: the client must be created by corvotest.Recorder(t)")
 	}
@@ -147,7 +148,7 @@ func (r *recorder) add(request *corvov1.EnqueueRequest, parentID string) string 
 	r.added = append(r.added, Job{
 		ID: id, Queue: request.Queue, Payload: json.RawMessage(payload), Tags: raw(request.TagsJson),
 		UniqueKey: request.UniqueKey, Priority: corvo.Priority(request.Priority), ParentID: parentID,
-		Flow: bridge.Flow(request.Flow).(*corvo.Flow), TimeLimit: time.Duration(request.TimeLimitMs) * time.Millisecond,
+		Flow: convert.DecodeIfSet(request.Flow, flowOf), TimeLimit: time.Duration(request.TimeLimitMs) * time.Millisecond,
 	})
 	return id
 }
@@ -280,4 +281,17 @@ func raw(text string) json.RawMessage {
 		return nil
 	}
 	return json.RawMessage(text)
+}
+
+func flowOf(message *corvov1.Flow) corvo.Flow {
+	limit := func(use *corvov1.LimitUse) corvo.LimitUse {
+		return corvo.LimitUse{Name: use.Name, Key: use.Key, Cost: int(use.GetCost())}
+	}
+	sequence := func(s *corvov1.Sequence) corvo.Sequence {
+		return corvo.Sequence{
+			Key: s.Key, Mode: corvo.SequenceMode(convert.EnumWord("SEQUENCE_MODE_", s.Mode)),
+			MaxDelay: time.Duration(s.MaxDelayMs) * time.Millisecond, Size: int(s.Size), HoldOnFailure: s.HoldOnFailure,
+		}
+	}
+	return corvo.Flow{Group: message.Group, Limits: convert.MapList(message.Limits, limit), Sequence: convert.DecodeIfSet(message.Sequence, sequence)}
 }

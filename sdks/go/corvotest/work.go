@@ -14,7 +14,8 @@ import (
 
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 )
 
 // Done is the result of [Work]: how the attempt finished, and what the handler reported along the way.
@@ -73,7 +74,8 @@ func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script 
 		t.Fatal(err)
 	}
 	job, before := r.begin(enqueued.ID, script)
-	attempt := bridge.Run(t.Context(), worker, job)
+	try := core.Reveal(worker)
+	attempt := try(t.Context(), job)
 	if attempt.Outcome == "" {
 		t.Fatal(attempt.Err)
 	}
@@ -81,7 +83,7 @@ func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script 
 		if runs > suspensionsMax {
 			t.Fatalf("corvotest: the job was suspended or retried more than %d times; check whether it waits in an endless loop", suspensionsMax)
 		}
-		attempt = bridge.Run(t.Context(), worker, job)
+		attempt = try(t.Context(), job)
 	}
 	done := r.end(t, attempt, before)
 	steps, err := worker.Client().Steps(t.Context(), job.JobId)
@@ -95,7 +97,7 @@ func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script 
 }
 
 // runsAgain prepares the job's next delivery. It returns false if nothing wakes or retries the job.
-func (r *recorder) runsAgain(t testing.TB, attempt bridge.Attempt) bool {
+func (r *recorder) runsAgain(t testing.TB, attempt jobs.Trial) bool {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -158,7 +160,7 @@ func (r *recorder) begin(id string, script Script) (job *corvov1.FetchBatchJob, 
 	return job, len(r.added)
 }
 
-func (r *recorder) end(t testing.TB, attempt bridge.Attempt, before int) Done {
+func (r *recorder) end(t testing.TB, attempt jobs.Trial, before int) Done {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()

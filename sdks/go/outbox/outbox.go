@@ -19,7 +19,7 @@ import (
 	"strings"
 
 	"corvo.dev/corvo"
-	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/core"
 	"google.golang.org/protobuf/encoding/protojson"
 )
 
@@ -53,7 +53,8 @@ func AddFunc[Result any](
 // Row returns the values of the columns key and job, so that you can insert them with any library. The key is the job's
 // idempotency key if it has one, and otherwise random. Options and errors are those of [Add].
 func Row(payload corvo.Payload, options ...corvo.EnqueueOption) (key, job string, err error) {
-	request, err := bridge.Request(corvo.Add(payload, options...))
+	added := corvo.Add(payload, options...)
+	request, err := core.Reveal(added)(added)
 	if err != nil {
 		return "", "", err
 	}

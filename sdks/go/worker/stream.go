@@ -10,7 +10,8 @@ import (
 
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/transport"
 )
 
 // LifecycleRequest is a frame: jobs to acknowledge, to fetch and to add.
@@ -59,7 +60,7 @@ type LifecycleStream struct {
 	resilient bool
 
 	mu     sync.Mutex
-	stream *bridge.Stream
+	stream *transport.Stream
 	url    string
 }
 
@@ -99,7 +100,7 @@ func (s *LifecycleStream) exchange(frame *corvov1.LifecycleStreamRequest) (*Life
 		return nil, errClosed
 	}
 	if s.stream == nil {
-		s.stream = bridge.OpenStream(s.ctx, s.client.c, s.url)
+		s.stream = core.Reveal(s.client.c).OpenStream(s.ctx, s.url)
 	}
 	stream := s.stream
 	// HTTP/2 notices the end of the context only when no more frames can follow.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
-	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/core"
 )
 
 // Client calls a server.
@@ -68,7 +68,7 @@ func (c *Client) Enqueue(ctx context.Context, queue string, payload any) (string
 	if c.err != nil {
 		return "", c.err
 	}
-	added, err := c.c.Enqueue(ctx, corvo.To(queue, bridge.Lenient(payload)))
+	added, err := c.c.Enqueue(ctx, corvo.To(queue, core.Lenient(payload)))
 	return added.ID, err
 }
 

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/bridge"
+	"corvo.dev/corvo/internal/core"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -30,7 +30,7 @@ func (c *Check) Report(err error) {
 
 func (c *Check) Between(field string, n, least, most int64) int64 {
 	if n < least || n > most {
-		c.Report(bridge.Invalid(field, fmt.Sprintf("must be %d to %d, not %d", least, most, n)))
+		c.Report(core.Invalid(field, fmt.Sprintf("must be %d to %d, not %d", least, most, n)))
 	}
 	return n
 }
@@ -53,13 +53,12 @@ func (c *Check) Limit(field string, n int, most int64) int32 {
 }
 
 func (c *Check) Queue(name string) string {
-	_, err := bridge.CheckedQueue(name)
-	c.Report(err)
+	c.Report(core.CheckQueue(name))
 	return name
 }
 
 func (c *Check) JSON(field string, value any) string {
-	text, err := bridge.JSONText(field, value)
+	text, err := core.JSONText(field, value)
 	c.Report(err)
 	return text
 }
@@ -76,7 +75,7 @@ func (c *Check) StringMap(field string, values map[string]string) string {
 func (c *Check) Enum(field, prefix string, numbers map[string]int32, word string) int32 {
 	number, isKnown := numbers[prefix+strings.ToUpper(word)]
 	if !isKnown && word != "" {
-		c.Report(bridge.Invalid(field, fmt.Sprintf("cannot be %q; use one of the constants of its type", word)))
+		c.Report(core.Invalid(field, fmt.Sprintf("cannot be %q; use one of the constants of its type", word)))
 	}
 	return number
 }
@@ -84,7 +83,7 @@ func (c *Check) Enum(field, prefix string, numbers map[string]int32, word string
 // CheckedWord rejects a word that the server would ignore or replace with its default. An empty word means "not set".
 func CheckedWord[Word ~string](check *Check, field string, word Word, allowed ...string) Word {
 	if word != "" && !slices.Contains(allowed, string(word)) {
-		check.Report(bridge.Invalid(field, fmt.Sprintf("must be one of %q, not %.64q", allowed, word)))
+		check.Report(core.Invalid(field, fmt.Sprintf("must be one of %q, not %.64q", allowed, word)))
 	}
 	return word
 }
@@ -104,7 +103,7 @@ func NotEmptyText[Text ~string](check *Check, field string, text *Text) Text {
 		return ""
 	}
 	if *text == "" {
-		check.Report(bridge.Invalid(field, emptyCondition))
+		check.Report(core.Invalid(field, emptyCondition))
 	}
 	return *text
 }
@@ -112,7 +111,7 @@ func NotEmptyText[Text ~string](check *Check, field string, text *Text) Text {
 // NotEmptyList rejects a condition that is empty but not nil, because the server would ignore the condition.
 func NotEmptyList[T any](check *Check, field string, list []T) []T {
 	if list != nil && len(list) == 0 {
-		check.Report(bridge.Invalid(field, emptyCondition))
+		check.Report(core.Invalid(field, emptyCondition))
 	}
 	return list
 }
@@ -120,7 +119,7 @@ func NotEmptyList[T any](check *Check, field string, list []T) []T {
 // NotEmptyMap rejects a condition that is empty but not nil, because the server would ignore the condition.
 func NotEmptyMap[T any](check *Check, field string, values map[string]T) map[string]T {
 	if values != nil && len(values) == 0 {
-		check.Report(bridge.Invalid(field, emptyCondition))
+		check.Report(core.Invalid(field, emptyCondition))
 	}
 	return values
 }
@@ -129,7 +128,7 @@ func NotEmptyMap[T any](check *Check, field string, values map[string]T) map[str
 func DurationIn[N int32 | uint32 | int64 | uint64](check *Check, field string, d, unit time.Duration) N {
 	units := (d + unit - 1) / unit
 	if d < 0 || units < 0 || time.Duration(N(units)) != units {
-		check.Report(bridge.Invalid(field, fmt.Sprintf("must not be negative or too long for the API, but it is %v", d)))
+		check.Report(core.Invalid(field, fmt.Sprintf("must not be negative or too long for the API, but it is %v", d)))
 	}
 	return N(units)
 }

@@ -1,0 +1,125 @@
+package transport
+
+// This file makes unary calls, and prepares the streams that are not retried.
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+)
+
+// Method is a unary method of a generated client.
+type Method[Request, Response any] func(context.Context, *connect.Request[Request]) (*connect.Response[Response], error)
+
+// Call sends a request, and retries it within the client's limits of time and tries.
+func Call[Request, Response any](ctx context.Context, c *Client, m Method[Request, Response], request *Request) (*Response, error) {
+	response, err := c.send(ctx, request, func(ctx context.Context) (connect.AnyResponse, error) {
+		return m(ctx, connect.NewRequest(request))
+	})
+	typed, _ := response.(*Response) // The response is nil after an error.
+	return typed, err
+}
+
+// send is the part of [Call] that is not compiled again for each method. It returns the response's message.
+func (c *Client) send(ctx context.Context, request any, try func(context.Context) (connect.AnyResponse, error)) (any, error) {
+	var answer any
+	err := c.repeat(ctx, func(ctx context.Context) error {
+		t := ctx.Value(targetKey{}).(target)
+		if _, waitsForJob := request.(*corvov1.FetchBatchRequest); !waitsForJob {
+			t.watch.sent()
+			defer func() { t.watch.ended(ctx.Err() == context.DeadlineExceeded) }()
+		}
+		got, err := try(ctx)
+		if err != nil {
+			return err
+		}
+		if lacksJobs(request, got.Any()) {
+			return connect.NewError(connect.CodeUnavailable, errors.New("the server's response is empty; a proxy may have cut it off"))
+		}
+		c.servers.followInBackground(c.Life, t, got.Header().Get(leaderHeader))
+		answer = got.Any()
+		return nil
+	})
+	return answer, err
+}
+
+// lacksJobs reports whether an enqueue response has no job IDs. An empty body is a valid message, so a response that a
+// proxy has cut off would otherwise pass for a success.
+func lacksJobs(request, response any) bool {
+	switch r := request.(type) {
+	case *corvov1.EnqueueRequest:
+		return !r.ValidateOnly && response.(*corvov1.EnqueueResponse).JobId == ""
+	case *corvov1.EnqueueBatchRequest:
+		return !r.ValidateOnly && len(response.(*corvov1.EnqueueBatchResponse).JobIds) == 0
+	}
+	return false
+}
+
+// CallUntilDone retries a call until the server responds or the context is done.
+func CallUntilDone[Request, Response any](
+	ctx context.Context, c *Client, m Method[Request, Response], request *Request,
+) (answer *Response, err error) {
+	err = c.repeatTries(ctx, 0, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, c.AnswerTime)
+		defer cancel()
+		got, err := m(ctx, connect.NewRequest(request))
+		if err == nil {
+			answer = got.Msg
+		}
+		return err
+	})
+	return answer, err
+}
+
+// WaitingFetch is FetchBatch with a wait of its own. A server waits until 50 ms before the deadline that it is told. If it
+// needs longer than that to lease the jobs, the request times out. The retry then gets more time, and returns those jobs.
+func (c *Client) WaitingFetch(wait time.Duration) Method[corvov1.FetchBatchRequest, corvov1.FetchBatchResponse] {
+	margin := 50 * time.Millisecond
+	return func(ctx context.Context, request *connect.Request[corvov1.FetchBatchRequest]) (*connect.Response[corvov1.FetchBatchResponse], error) {
+		t := ctx.Value(targetKey{}).(target)
+		t.kind, t.deadline = requestWait, wait+margin
+		response, err := c.Worker.FetchBatch(onto(ctx, t), request)
+		if connect.CodeOf(err) == connect.CodeDeadlineExceeded {
+			margin = min(4*margin, 10*time.Second)
+		}
+		return response, err
+	}
+}
+
+// Lasting is the context of a call that is not repeated and has no time limit of its own. It ends with the client.
+func (c *Client) Lasting(ctx context.Context) (context.Context, context.CancelFunc) {
+	t := c.servers.pick()
+	t.kind = requestWait
+	ctx, cancel := context.WithCancelCause(onto(ctx, t))
+	stop := context.AfterFunc(c.Life, func() { cancel(context.Cause(c.Life)) })
+	return ctx, func() {
+		stop()
+		cancel(nil)
+	}
+}
+
+// Stream is a stream of frames.
+type Stream = connect.BidiStreamForClient[Frame, FrameResponse]
+
+// OpenStream opens a stream for package worker, outside of the pool. An empty url means the current server.
+func (c *Client) OpenStream(ctx context.Context, url string) *Stream {
+	t := c.servers.pick()
+	if url != "" {
+		t = target{url: strings.TrimRight(url, "/")}
+	}
+	t.kind = requestStream
+	return c.Worker.StreamLifecycle(onto(ctx, t))
+}
+
+// NewRequestID returns a random ID. Its prefix tells the server that every retry has exactly the same bytes.
+func NewRequestID() string {
+	var id [16]byte
+	rand.Read(id[:]) // never fails
+	return "corvo-sdk-" + hex.EncodeToString(id[:])
+}

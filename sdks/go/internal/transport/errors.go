@@ -1,0 +1,111 @@
+package transport
+
+// This file converts the errors of Connect and of the network.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
+)
+
+// errNoResponse is the error of a request whose connection is still open, but which the server does not answer.
+var errNoResponse = &core.Error{Reason: core.Unavailable, Code: "unavailable", Message: "the server did not respond in time"}
+
+// ToError converts what a call returned. If the caller's context has ended, that is the reason.
+func ToError(ctx context.Context, err error) *core.Error {
+	var known *core.Error
+	if errors.As(err, &known) {
+		return known
+	}
+	if ctx.Err() != nil {
+		return core.ContextError(ctx)
+	}
+	var wire *connect.Error
+	if !errors.As(err, &wire) {
+		return &core.Error{Reason: core.Unavailable, Code: "unavailable", Message: rootMessage(err), Cause: err}
+	}
+	e := &core.Error{Code: wire.Code().String(), Message: wire.Message(), Cause: err}
+	for _, detail := range wire.Details() {
+		if value, err := detail.Value(); err == nil {
+			if said, ok := value.(*corvov1.ErrorDetail); ok {
+				e.Reason, e.Field = core.Reason(said.Reason), said.Field
+				e.RetryAfter = time.Duration(said.RetryAfterMs) * time.Millisecond
+			}
+		}
+	}
+	if e.Reason == "" {
+		e.Reason = ownReason(wire)
+		if e.Reason == core.Unavailable {
+			e.Code, e.Message = "unavailable", rootMessage(err)
+		}
+	}
+	return e
+}
+
+// ownReason chooses a reason for an error that has none from the server. Usually the connection broke, whatever code
+// the transport reports.
+func ownReason(err *connect.Error) core.Reason {
+	if isDial(err) { // also if that took too long: a host that is gone does not refuse connections
+		return core.Unavailable
+	}
+	switch err.Code() {
+	case connect.CodeDeadlineExceeded:
+		return core.Timeout
+	case connect.CodeResourceExhausted:
+		if strings.Contains(err.Message(), "ENHANCE_YOUR_CALM") { // a reset of the stream, at any moment of the call
+			return core.Unavailable
+		}
+		return core.TooLarge // of the transport: a message above its limit
+	case connect.CodeUnauthenticated:
+		return core.Unauthenticated
+	case connect.CodePermissionDenied:
+		return core.PermissionDenied
+	case connect.CodeUnimplemented:
+		if strings.Contains(err.Message(), "404") { // a proxy, for example while its routes change
+			return core.Unavailable
+		}
+		return core.Unsupported
+	}
+	if connect.IsWireError(err) && err.Code() != connect.CodeUnavailable {
+		return core.Reason(strings.ToUpper(err.Code().String()))
+	}
+	return core.Unavailable
+}
+
+// isDial reports whether no connection could be opened.
+func isDial(err error) bool {
+	var dial *net.OpError
+	return errors.As(err, &dial) && dial.Op == "dial"
+}
+
+// withServer adds the server's address to the error of a request that got no connection. If the program has not
+// configured an address, the error also says how to get started.
+func withServer(server *url.URL, isDefault bool, err error) error {
+	if !isDial(err) {
+		return err
+	}
+	var dial *net.OpError
+	errors.As(err, &dial)
+	hint := ""
+	if isDefault {
+		hint = `; start one with "corvo dev", or set CORVO_SERVER to your server's URL`
+	}
+	return fmt.Errorf("cannot connect to the server at %s: %w%s", server.Redacted(), dial, hint)
+}
+
+// rootMessage leaves out the code that Connect puts before the message of a network error.
+func rootMessage(err error) string {
+	var wire *connect.Error
+	if errors.As(err, &wire) {
+		return wire.Message()
+	}
+	return err.Error()
+}

@@ -1,0 +1,243 @@
+package transport
+
+// This file keeps open HTTP/2 streams for frames, in the way an HTTP client keeps idle connections.
+//
+// A stream is opened in the background and starts with an empty frame. It joins the pool only when that frame has been
+// answered, which never happens behind a proxy that buffers requests or speaks only HTTP/1.1. So nobody waits for a stream
+// to open, and no work is ever sent on a stream that cannot carry it.
+//
+// The envelopes of the Connect protocol are written here because connect-go sends each message in two writes, which
+// doubles the system calls and packets of a small frame.
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"corvo.dev/corvo/internal/core"
+	"google.golang.org/protobuf/proto"
+)
+
+const (
+	// streamBytesMax is how much is sent on one stream before it is replaced. nginx applies its default limit of 1 MiB to
+	// the whole stream, and resets a stream that exceeds it.
+	streamBytesMax = 1_000_000
+	// smallCallBytes is the size of a call that every proxy is assumed to accept.
+	smallCallBytes = 4096
+	// streamIdleMax is how long an unused stream stays open. It is longer than a worker's default long poll, and shorter
+	// than the idle timeouts of common proxies.
+	streamIdleMax = 25 * time.Second
+	// streamOpenTimeout is how long the response to the empty frame may take.
+	streamOpenTimeout = 5 * time.Second
+	// After a stream could not be opened, the next try follows after a wait that grows from the first to the second value.
+	streamRetryMin, streamRetryMax = time.Second, 5 * time.Minute
+	// envelopeBytes is the size of the header before each message: one byte of flags, and the length.
+	envelopeBytes = 5
+	// streamBufferMax is the largest buffer that a stream keeps between frames.
+	streamBufferMax = 128 << 10
+)
+
+// streamPool has the idle streams to one address.
+type streamPool struct {
+	mu        sync.Mutex
+	idle      []*stream
+	isOpening bool
+	retryWait time.Duration
+	retryAt   time.Time
+	// passedBytes is the size of the largest frame that has passed as a call. A larger one takes no stream: if that stream
+	// broke and a proxy rejected the retry as too large, the frame's outcome would stay unknown.
+	passedBytes int
+}
+
+// takeStream returns an idle stream with room for a frame of this size. If there is none, it returns nil and opens one for
+// a later frame.
+func (c *Client) takeStream(t target, r *route, frameBytes int) *stream {
+	p := r.streams
+	if p == nil || frameBytes > streamBytesMax/2 {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if frameBytes > max(smallCallBytes, p.passedBytes) {
+		return nil
+	}
+	for len(p.idle) > 0 {
+		s := p.idle[len(p.idle)-1]
+		p.idle = slices.Delete(p.idle, len(p.idle)-1, len(p.idle))
+		if s.timer.Stop() && s.sent+envelopeBytes+frameBytes <= streamBytesMax {
+			return s
+		}
+		go s.finish()
+	}
+	if !p.isOpening && !time.Now().Before(p.retryAt) {
+		p.isOpening = true
+		go func() {
+			s := c.openStream(t)
+			if s != nil && r.mayUseH2C {
+				r.usesH2C.Store(true)
+			}
+			p.opened(s)
+		}()
+	}
+	return nil
+}
+
+// opened takes the result of opening a stream, which is nil after a failure.
+func (p *streamPool) opened(s *stream) {
+	if s != nil {
+		p.put(s)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isOpening = false
+	if s != nil {
+		p.retryWait = 0
+		return
+	}
+	p.retryWait = min(max(streamRetryMin, 4*p.retryWait), streamRetryMax)
+	p.retryAt = time.Now().Add(p.retryWait)
+}
+
+// forgetFailures is called when calls fail, too. Streams that fail during an outage say nothing about the proxies.
+func (p *streamPool) forgetFailures() {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.retryWait, p.retryAt = 0, time.Time{}
+}
+
+// called records the result of a call with a frame of this size. The error is nil after a success.
+func (p *streamPool) called(frameBytes int, e *core.Error) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if e == nil {
+		p.passedBytes = max(p.passedBytes, frameBytes)
+	} else if e.Reason == core.TooLarge { // the proxy may have a new limit
+		p.passedBytes = 0
+	}
+}
+
+func (p *streamPool) put(s *stream) {
+	s.timer.Reset(streamIdleMax)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.idle = append(p.idle, s)
+}
+
+// stream carries one frame and its response at a time.
+type stream struct {
+	requests  *io.PipeWriter
+	responses io.Reader
+	abort     context.CancelFunc
+	// timer aborts the stream when a response is overdue, or when the stream has been idle for too long.
+	timer  *time.Timer
+	sent   int // bytes
+	buffer []byte
+}
+
+// openStream returns a stream whose empty first frame has been answered, or nil.
+func (c *Client) openStream(t target) *stream {
+	t.kind = requestStream
+	ctx, abort := context.WithCancel(onto(c.Life, t))
+	body, requests := io.Pipe()
+	// The transport notices the end of the context only when it is not reading the body.
+	context.AfterFunc(ctx, func() { requests.CloseWithError(ctx.Err()) })
+	s := &stream{requests: requests, abort: abort, timer: time.AfterFunc(streamOpenTimeout, abort), sent: envelopeBytes}
+	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, framesURL, struct { // the arguments are valid
+		io.Reader
+		io.Closer
+	}{io.MultiReader(bytes.NewReader(make([]byte, envelopeBytes)), body), body})
+	request.ContentLength = -1
+	request.Header = http.Header{
+		"Content-Type": {"application/connect+proto"}, "Connect-Protocol-Version": {"1"}, "Accept-Encoding": {"identity"},
+	}
+	response, err := c.connector.Do(request)
+	if err == nil {
+		s.responses = response.Body
+		context.AfterFunc(ctx, func() { response.Body.Close() })
+		if response.StatusCode == http.StatusOK && response.ProtoMajor >= 2 &&
+			response.Header.Get("Content-Type") == "application/connect+proto" {
+			if first, err := s.receive(); err == nil && first.Error == "" {
+				c.servers.followInBackground(c.Life, t, response.Header.Get(leaderHeader))
+				return s
+			}
+		}
+	}
+	s.close()
+	return nil
+}
+
+// exchange sends a frame and returns its response. If the response is nil, the stream is broken, and sent says whether the
+// server may have received the frame.
+func (s *stream) exchange(ctx context.Context, f *Frame, timeout time.Duration) (response *FrameResponse, sent bool) {
+	defer context.AfterFunc(ctx, s.abort)()
+	s.timer.Reset(timeout)
+	message, err := proto.MarshalOptions{}.MarshalAppend(append(s.buffer[:0], make([]byte, envelopeBytes)...), f)
+	if err != nil {
+		return nil, false
+	}
+	binary.BigEndian.PutUint32(message[1:], uint32(len(message)-envelopeBytes))
+	s.keep(message)
+	s.sent += len(message)
+	if _, err := s.requests.Write(message); err != nil {
+		return nil, false
+	}
+	for {
+		response, err := s.receive()
+		if err != nil {
+			return nil, true
+		}
+		if response.RequestId == f.RequestId { // an earlier response that arrives twice must not pass for this one
+			return response, true
+		}
+	}
+}
+
+func (s *stream) receive() (*FrameResponse, error) {
+	header := append(s.buffer[:0], make([]byte, envelopeBytes)...)
+	if _, err := io.ReadFull(s.responses, header); err != nil {
+		return nil, err
+	}
+	// A response can be larger than a request, because one fetch can return many large jobs.
+	size := binary.BigEndian.Uint32(header[1:])
+	if header[0] != 0 || size > 8*MessageBytesMax {
+		return nil, errors.New("the server closed the stream")
+	}
+	message := slices.Grow(header[:0], int(size))[:size]
+	s.keep(message)
+	if _, err := io.ReadFull(s.responses, message); err != nil {
+		return nil, err
+	}
+	response := new(FrameResponse)
+	return response, proto.Unmarshal(message, response)
+}
+
+func (s *stream) keep(buffer []byte) {
+	if cap(buffer) <= streamBufferMax {
+		s.buffer = buffer
+	}
+}
+
+// finish ends a healthy stream without resetting it, because servers disconnect clients that reset many streams.
+func (s *stream) finish() {
+	s.timer.Reset(time.Second)
+	s.requests.Close()
+	_, _ = io.Copy(io.Discard, s.responses)
+	s.close()
+}
+
+func (s *stream) close() {
+	s.timer.Stop()
+	s.abort()
+}
