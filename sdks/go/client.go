@@ -37,7 +37,7 @@ type Client struct {
 	forOtherPackages
 }
 
-type forOtherPackages = core.Private[transport.Shared[CallOption]]
+type forOtherPackages = core.Private[enqueue.Shared[CallOption]]
 
 // readMode is what AtLeast and ValidateOnly add to requests.
 type readMode struct {
@@ -87,8 +87,9 @@ func (c *Client) AtLeast(logIndex uint64) *Client {
 func (c *Client) with(mode readMode) *Client {
 	other := *c
 	other.reads = mode
-	other.forOtherPackages = core.Hide(transport.Shared[CallOption]{
-		Client: c.conn, Prepare: other.prepare, Public: public, ValidateOnly: mode.validateOnly,
+	other.forOtherPackages = core.Hide(enqueue.Shared[CallOption]{
+		Client: c.conn, Enqueuer: c.enqueuer, Waiters: c.waiters,
+		Prepare: other.prepare, Public: public, ValidateOnly: mode.validateOnly,
 	})
 	other.addGroups()
 	return &other

@@ -11,6 +11,7 @@ import (
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
 	compatible "corvo.dev/corvo/client"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 func TestConnectRefusesOptions(t *testing.T) {
@@ -28,7 +29,7 @@ func TestConnectRefusesOptions(t *testing.T) {
 
 func TestEnqueueRefusesBeforeSending(t *testing.T) {
 	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1")) // no server is there
-	must(t, err)
+	Must(t, err)
 	for field, options := range map[string][]corvo.EnqueueOption{
 		"max_attempts": {corvo.WithMaxAttempts(-1)}, "delay": {corvo.WithDelay(400 * 24 * time.Hour)},
 		"unique_key":  {corvo.WithUniqueKey(strings.Repeat("k", 256))},
@@ -36,13 +37,13 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 		"checkpoint":  {corvo.WithCheckpoint(func() {})}, "priority": {corvo.WithPriority(corvo.LowPriority(10))},
 		"parent_id": {corvo.WithParentID("\xff")},
 	} {
-		_, err := client.Enqueue(within(t), corvo.To("q", 1), options...)
+		_, err := client.Enqueue(Within(t), corvo.To("q", 1), options...)
 		var refused *corvo.Error
 		if !errors.As(err, &refused) || refused.Field != field || refused.OutcomeUnknown() {
 			t.Errorf("%s: %v", field, err)
 		}
 	}
-	_, err = client.EnqueueMany(within(t), corvo.Add(corvo.To("q", 1)), corvo.Add(corvo.To("", 1)))
+	_, err = client.EnqueueMany(Within(t), corvo.Add(corvo.To("q", 1)), corvo.Add(corvo.To("", 1)))
 	var refused *corvo.Error
 	if !errors.As(err, &refused) || refused.Field != "jobs[1].queue" {
 		t.Error(err)
@@ -50,24 +51,24 @@ func TestEnqueueRefusesBeforeSending(t *testing.T) {
 }
 
 func TestAListWithWrongRawJSONAddsNothing(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	good := corvo.Add(corvo.To(queue, json.RawMessage(`{"a":1}`)))
 	for _, text := range []string{`{`, `{"a":1}}`, `{"a":01}`, "{\"a\":\"\n\"}", `[`, ` `} {
-		_, err := client.EnqueueMany(within(t), good, corvo.Add(corvo.To(queue, json.RawMessage(text))))
+		_, err := client.EnqueueMany(Within(t), good, corvo.Add(corvo.To(queue, json.RawMessage(text))))
 		var refused *corvo.Error
 		if !errors.As(err, &refused) || refused.Reason != corvo.InvalidArgument || refused.Field != "jobs[1].payload" {
 			t.Errorf("%q: %#v", text, err)
 		}
 	}
-	for job, err := range admin.New(client).Search.Jobs(within(t), admin.JobFilter{Queue: corvo.Ptr(queue)}) {
+	for job, err := range admin.New(client).Search.Jobs(Within(t), admin.JobFilter{Queue: corvo.Ptr(queue)}) {
 		t.Error(job, err)
 	}
 }
 
 func TestAServerThatIsAway(t *testing.T) {
 	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1"), corvo.WithTries(2))
-	must(t, err)
-	_, err = client.Enqueue(within(t), corvo.To("q", 1))
+	Must(t, err)
+	_, err = client.Enqueue(Within(t), corvo.To("q", 1))
 	var lost *corvo.Error
 	if !errors.As(err, &lost) || lost.Reason != corvo.Unavailable || !lost.OutcomeUnknown() || !strings.Contains(err.Error(), "refused") {
 		t.Fatalf("%#v", err)
@@ -78,48 +79,48 @@ func TestAServerThatIsAway(t *testing.T) {
 		t.Error(err)
 	}
 	client.Close()
-	if _, err := client.Enqueue(within(t), corvo.To("q", 1)); !errors.Is(err, corvo.Cancelled) {
+	if _, err := client.Enqueue(Within(t), corvo.To("q", 1)); !errors.Is(err, corvo.Cancelled) {
 		t.Error(err)
 	}
 }
 
 func TestARequestIDTakesEffectOnce(t *testing.T) {
-	client, queue := connect(t)
-	first, err := client.Enqueue(within(t), corvo.To(queue, 1), corvo.WithRequestID(queue))
-	must(t, err)
-	again, err := client.Enqueue(within(t), corvo.To(queue, 1), corvo.WithRequestID(queue))
+	client, queue := Connect(t)
+	first, err := client.Enqueue(Within(t), corvo.To(queue, 1), corvo.WithRequestID(queue))
+	Must(t, err)
+	again, err := client.Enqueue(Within(t), corvo.To(queue, 1), corvo.WithRequestID(queue))
 	if err != nil || again.ID != first.ID {
 		t.Fatal(first, again, err)
 	}
-	if _, err := client.Enqueue(within(t), corvo.To(queue, 2), corvo.WithRequestID(queue)); !errors.Is(err, corvo.RequestIDReused) {
+	if _, err := client.Enqueue(Within(t), corvo.To(queue, 2), corvo.WithRequestID(queue)); !errors.Is(err, corvo.RequestIDReused) {
 		t.Fatal(err)
 	}
 }
 
 func TestALongListTakesSeveralRequests(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	text := strings.Repeat("x", 200<<10)
 	var jobs []corvo.NewJob
 	for range 100 { // 20 MB
 		jobs = append(jobs, corvo.Add(corvo.To(queue, text)))
 	}
-	added, err := client.EnqueueMany(within(t), jobs...)
+	added, err := client.EnqueueMany(Within(t), jobs...)
 	if err != nil || len(added) != 100 {
 		t.Fatal(len(added), err)
 	}
-	_, err = client.EnqueueMany(within(t), append(jobs, corvo.Add(corvo.To(queue, text+text)))...)
+	_, err = client.EnqueueMany(Within(t), append(jobs, corvo.Add(corvo.To(queue, text+text)))...)
 	var refused *corvo.Error
 	if !errors.As(err, &refused) || refused.Reason != corvo.PayloadTooLarge || refused.Field != "jobs[100].payload_json" {
 		t.Fatal(err)
 	}
-	must(t, admin.New(client).DestroyQueue(within(t), queue))
+	Must(t, admin.New(client).DestroyQueue(Within(t), queue))
 }
 
 func TestJobsWithoutAWorker(t *testing.T) {
-	client, queue := connect(t)
-	ctx := within(t)
+	client, queue := Connect(t)
+	ctx := Within(t)
 	_, err := client.Enqueue(ctx, corvo.To(queue, 7), corvo.WithTags(map[string]any{"to": "ada"}), corvo.WithMaxAttempts(2))
-	must(t, err)
+	Must(t, err)
 	fetched, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{queue}})
 	if err != nil || len(fetched) != 1 || string(fetched[0].RawPayload) != "7" {
 		t.Fatal(fetched, err)
@@ -142,7 +143,7 @@ func TestJobsWithoutAWorker(t *testing.T) {
 		t.Fatal(fetched, err)
 	}
 	_, err = client.Ack(ctx, job.ID, corvo.AckOptions{Fence: fetched[0].Fence, Result: "done"})
-	must(t, err)
+	Must(t, err)
 	none, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{queue}, Wait: -1})
 	if err != nil || len(none) != 0 {
 		t.Fatal(none, err)
@@ -150,13 +151,13 @@ func TestJobsWithoutAWorker(t *testing.T) {
 }
 
 func TestBatchChainAndChildren(t *testing.T) {
-	client, queue := connect(t)
-	ctx := within(t)
+	client, queue := Connect(t)
+	ctx := Within(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[json.RawMessage]) error {
 		return job.SetResult(job.Payload)
 	})
-	start(t, worker)
+	Start(t, worker)
 
 	id, added, err := client.EnqueueBatch(ctx, []corvo.NewJob{corvo.Add(corvo.To(queue, 1)), corvo.Add(corvo.To(queue, 2))}, corvo.To(queue, "all"))
 	if err != nil || len(added) != 2 {
@@ -164,7 +165,7 @@ func TestBatchChainAndChildren(t *testing.T) {
 	}
 	for _, job := range added {
 		_, err := client.Finished(ctx, job.ID)
-		must(t, err)
+		Must(t, err)
 	}
 	batch, err := admin.New(client).Batches.Get(ctx, id)
 	if err != nil || batch.Succeeded != 2 || batch.CallbackJobID == "" {
@@ -174,19 +175,19 @@ func TestBatchChainAndChildren(t *testing.T) {
 	first, err := client.Enqueue(ctx, corvo.To(queue, "one"), compatible.WithChain(
 		[]compatible.ChainStep{{Queue: queue}, {Queue: queue, Payload: map[string]int{"n": 2}}}, "", queue,
 	))
-	must(t, err)
+	Must(t, err)
 	job, err := client.Finished(ctx, first.ID)
-	must(t, err)
+	Must(t, err)
 	// The end of a step and the start of the next one are one change.
 	chain, err := admin.New(client).Batches.Chain(ctx, job.ChainID)
-	must(t, err)
+	Must(t, err)
 	second, err := client.Finished(ctx, chain.Steps[1].JobID)
-	must(t, err)
+	Must(t, err)
 	var payload struct {
 		N              int
 		PreviousResult string `json:"previous_result"`
 	}
-	must(t, json.Unmarshal(second.Payload, &payload))
+	Must(t, json.Unmarshal(second.Payload, &payload))
 	if payload.N != 2 || payload.PreviousResult != "one" {
 		t.Fatalf("%s", second.Payload)
 	}
@@ -196,12 +197,12 @@ func TestBatchChainAndChildren(t *testing.T) {
 }
 
 func TestAgentLoopAndApproval(t *testing.T) {
-	client, queue := connect(t)
-	ctx := within(t)
+	client, queue := Connect(t)
+	ctx := Within(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
 		var notes []int
-		must(t, job.LastCheckpoint(&notes))
+		Must(t, job.LastCheckpoint(&notes))
 		switch notes = append(notes, job.Agent.Iteration); len(notes) {
 		case 1:
 			return corvo.Continue(corvo.Iteration{Checkpoint: notes, Usage: corvo.Usage{CostUSD: 0.5}})
@@ -210,17 +211,17 @@ func TestAgentLoopAndApproval(t *testing.T) {
 		}
 		return job.SetResult(notes)
 	})
-	start(t, worker)
+	Start(t, worker)
 	added, err := client.Enqueue(ctx, corvo.To(queue, nil), corvo.WithAgent(corvo.Agent{MaxIterations: 8}))
-	must(t, err)
+	Must(t, err)
 	for event, err := range client.Subscribe(ctx, corvo.EventFilter{JobIDs: []string{added.ID}, Types: []string{"held"}}) {
-		must(t, err)
+		Must(t, err)
 		if event.Reason != "may I?" {
 			t.Errorf("%+v", event)
 		}
 		break
 	}
-	must(t, client.Approve(ctx, added.ID))
+	Must(t, client.Approve(ctx, added.ID))
 	job, err := client.Finished(ctx, added.ID)
 	if err != nil || job.State != corvo.StateCompleted || job.CostUSD != 0.5 {
 		t.Fatalf("%+v %v", job, err)
@@ -232,18 +233,18 @@ func TestAgentLoopAndApproval(t *testing.T) {
 }
 
 func TestSearchBulkAndExplain(t *testing.T) {
-	client, queue := connect(t)
-	ctx := within(t)
+	client, queue := Connect(t)
+	ctx := Within(t)
 	var jobs []corvo.NewJob
 	for n := range 250 {
 		jobs = append(jobs, corvo.Add(corvo.To(queue, n)))
 	}
 	added, err := client.EnqueueMany(ctx, jobs...)
-	must(t, err)
+	Must(t, err)
 	filter := admin.JobFilter{Queue: corvo.Ptr(queue), States: []corvo.JobState{corvo.StatePending}}
 	seen := 0
-	for job, err := range admin.New(caughtUp(t, client)).Search.Jobs(ctx, filter) {
-		must(t, err)
+	for job, err := range admin.New(CaughtUp(t, client)).Search.Jobs(ctx, filter) {
+		Must(t, err)
 		if job.Queue != queue {
 			t.Fatal(job)
 		}
@@ -252,7 +253,7 @@ func TestSearchBulkAndExplain(t *testing.T) {
 	if seen != 250 {
 		t.Fatal(seen)
 	}
-	must(t, admin.New(client).PauseQueue(ctx, queue))
+	Must(t, admin.New(client).PauseQueue(ctx, queue))
 	why, err := admin.New(client).Explain(ctx, added[1].ID)
 	if err != nil || why.Place != 2 || why.Reasons[0].Code != "queue_paused" {
 		t.Fatalf("%+v %v", why, err)
@@ -268,10 +269,10 @@ func TestSearchBulkAndExplain(t *testing.T) {
 }
 
 func TestSchedulesBudgetsWebhooksPolicies(t *testing.T) {
-	client, queue := connect(t)
-	ctx := within(t)
+	client, queue := Connect(t)
+	ctx := Within(t)
 	_, err := client.Schedules.Put(ctx, queue, "30 2 * * *", corvo.To(queue, 1), corvo.Schedule{Timezone: "Europe/Madrid", Overlap: corvo.OverlapAllow})
-	must(t, err)
+	Must(t, err)
 	schedule, err := client.Schedules.Get(ctx, queue)
 	if err != nil || schedule.Overlap != corvo.OverlapAllow || schedule.CatchUp != corvo.CatchUpLast || schedule.NextRunAt.IsZero() {
 		t.Fatalf("%+v %v", schedule, err)
@@ -280,19 +281,19 @@ func TestSchedulesBudgetsWebhooksPolicies(t *testing.T) {
 	if err != nil || run.JobID == "" {
 		t.Fatal(run, err)
 	}
-	must(t, client.Schedules.Delete(ctx, queue))
+	Must(t, client.Schedules.Delete(ctx, queue))
 
 	limit := 5.0
-	must(t, admin.New(client).Budgets.Set(ctx, admin.QueueBudget(queue), admin.Budget{DailyUSD: &limit}))
+	Must(t, admin.New(client).Budgets.Set(ctx, admin.QueueBudget(queue), admin.Budget{DailyUSD: &limit}))
 	budgets, err := admin.New(client).Budgets.List(ctx)
 	if err != nil || len(budgets) != 1 || budgets[0].Scope != "queue" || budgets[0].Target != queue || *budgets[0].DailyUSD != 5 {
 		t.Fatalf("%+v %v", budgets, err)
 	}
-	must(t, admin.New(client).Budgets.Delete(ctx, budgets[0].BudgetScope()))
+	Must(t, admin.New(client).Budgets.Delete(ctx, budgets[0].BudgetScope()))
 	if budgets, err := admin.New(client).Budgets.List(ctx); err != nil || len(budgets) > 0 {
 		t.Fatal(budgets, err)
 	}
-	must(t, admin.New(client).Budgets.Delete(ctx, admin.QueueBudget(queue)))
+	Must(t, admin.New(client).Budgets.Delete(ctx, admin.QueueBudget(queue)))
 
 	hook, err := admin.New(client).Webhooks.Set(ctx, "https://example.com/hook", admin.WebhookOptions{GenerateSecret: true, Enabled: corvo.Ptr(false)})
 	if err != nil || hook.Secret == "" {
@@ -300,36 +301,36 @@ func TestSchedulesBudgetsWebhooksPolicies(t *testing.T) {
 	}
 	for _, limit := range []int{7, 0} {
 		_, err = admin.New(client).Webhooks.Set(ctx, "https://example.com/hook", admin.WebhookOptions{ID: &hook.ID, RetryLimit: limit})
-		must(t, err)
+		Must(t, err)
 	}
 	if hooks, err := admin.New(client).Webhooks.List(ctx); err != nil || len(hooks) != 1 || !hooks[0].Disabled || hooks[0].RetryLimit != 7 {
 		t.Fatal(hooks, err)
 	}
-	must(t, admin.New(client).Webhooks.Delete(ctx, hook.ID))
+	Must(t, admin.New(client).Webhooks.Delete(ctx, hook.ID))
 
 	policy, err := admin.New(client).Agents.AddPolicy(ctx, "careful", admin.PolicyOptions{Queue: queue, Tags: map[string]string{"a": "b"}})
 	if err != nil || policy.ID == "" || policy.Disabled || len(policy.Tags) != 1 || policy.Tags["a"] != "b" {
 		t.Fatal(policy, err)
 	}
-	must(t, admin.New(client).Agents.DeletePolicy(ctx, policy.ID))
+	Must(t, admin.New(client).Agents.DeletePolicy(ctx, policy.ID))
 
-	if status, err := client.Cancel(ctx, addJob(t, client, queue)); err != nil || status != corvo.StatusCancelled {
+	if status, err := client.Cancel(ctx, AddJob(t, client, queue)); err != nil || status != corvo.StatusCancelled {
 		t.Fatal(status, err)
 	}
 }
 
 func TestValidateOnlyChangesNothing(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	dry := client.ValidateOnly()
-	added, err := dry.Enqueue(within(t), corvo.To(queue, 1))
+	added, err := dry.Enqueue(Within(t), corvo.To(queue, 1))
 	if err != nil || added.ID != "" {
 		t.Fatal(added, err)
 	}
-	if _, err := dry.Enqueue(within(t), corvo.To(queue, 1), corvo.WithBatchID("batch_00000000000000000000000000")); err == nil {
+	if _, err := dry.Enqueue(Within(t), corvo.To(queue, 1), corvo.WithBatchID("batch_00000000000000000000000000")); err == nil {
 		t.Error("an unknown batch is accepted")
 	}
-	queues, err := admin.New(dry).Queues(within(t))
-	must(t, err)
+	queues, err := admin.New(dry).Queues(Within(t))
+	Must(t, err)
 	for _, q := range queues {
 		if q.Name == queue {
 			t.Fatal("the queue exists")

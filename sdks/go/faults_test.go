@@ -13,44 +13,16 @@ import (
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/internal/servertest"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
-// counts counts the events of a worker by type.
-type counts struct {
-	changes
-	mu sync.Mutex
-	of map[corvo.WorkerEventType]int
-}
-
-func (c *counts) option() corvo.WorkerOption {
-	c.of = make(map[corvo.WorkerEventType]int)
-	return corvo.WithOnEvent(func(e corvo.WorkerEvent) {
-		defer c.tell()
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		c.of[e.Type]++
-	})
-}
-
-func (c *counts) get(event corvo.WorkerEventType) int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.of[event]
-}
-
-// reach waits for at least n events of a type.
-func (c *counts) reach(t *testing.T, event corvo.WorkerEventType, n int) {
-	t.Helper()
-	c.await(t, fmt.Sprint(n, " times ", event), func() bool { return c.get(event) >= n })
-}
-
 // work adds jobs, does them while faults happen, and expects that each was acknowledged exactly once.
-func work(t *testing.T, client *corvo.Client, jobs int, fault func(*counts)) {
+func work(t *testing.T, client *corvo.Client, jobs int, fault func(*Counts)) {
 	t.Helper()
-	queue := queueName(t)
-	var events counts
+	queue := QueueName(t)
+	var events Counts
 	var handled atomic.Int64
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(8), events.option())
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(8), events.Option())
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		time.Sleep(2 * time.Millisecond)
 		handled.Add(1)
@@ -60,35 +32,35 @@ func work(t *testing.T, client *corvo.Client, jobs int, fault func(*counts)) {
 	for n := range jobs {
 		list = append(list, corvo.Add(corvo.To(queue, n)))
 	}
-	added, err := client.EnqueueMany(within(t), list...)
-	must(t, err)
-	stop := start(t, worker)
+	added, err := client.EnqueueMany(Within(t), list...)
+	Must(t, err)
+	stop := Start(t, worker)
 	fault(&events)
-	events.reach(t, corvo.EventAcked, jobs)
+	events.Reach(t, corvo.EventAcked, jobs)
 	stop()
 	var ids []string
 	for _, job := range added {
 		ids = append(ids, job.ID)
 	}
-	found, err := client.Jobs(within(t), ids...)
-	must(t, err)
+	found, err := client.Jobs(Within(t), ids...)
+	Must(t, err)
 	for n, job := range found {
 		if job.State != corvo.StateCompleted || job.Attempt != 1 || string(job.Result) != fmt.Sprint(n) {
 			t.Errorf("job %d is %s after %d attempts with %s", n, job.State, job.Attempt, job.Result)
 		}
 	}
-	if handled.Load() != int64(jobs) || events.get(corvo.EventAcked) != jobs || events.get(corvo.EventAckRefused) != 0 {
-		t.Errorf("%d handled, events %v", handled.Load(), events.of)
+	if handled.Load() != int64(jobs) || events.Get(corvo.EventAcked) != jobs || events.Get(corvo.EventAckRefused) != 0 {
+		t.Errorf("%d handled, %d acknowledged, %d refused", handled.Load(), events.Get(corvo.EventAcked), events.Get(corvo.EventAckRefused))
 	}
 }
 
 func TestAKilledServerLosesAndDoublesNoAcknowledgement(t *testing.T) {
 	t.Parallel()
 	server := servertest.Start(t, "--read-view=false")
-	client := connectTo(t, server.URL)
-	work(t, client, scaled(100, 300), func(events *counts) {
-		for _, after := range scaled([]int{20}, []int{20, 120}) {
-			events.reach(t, corvo.EventStarted, after)
+	client := ConnectTo(t, server.URL)
+	work(t, client, Scaled(100, 300), func(events *Counts) {
+		for _, after := range Scaled([]int{20}, []int{20, 120}) {
+			events.Reach(t, corvo.EventStarted, after)
 			server.Kill()
 			server.Start()
 		}
@@ -98,9 +70,9 @@ func TestAKilledServerLosesAndDoublesNoAcknowledgement(t *testing.T) {
 func TestASilentConnectionLosesAndDoublesNoAcknowledgement(t *testing.T) {
 	t.Parallel()
 	proxy := newProxy(t, strings.TrimPrefix(servertest.Shared(t).URL, "http://"))
-	client := connectTo(t, "http://"+proxy.address, corvo.WithPing(200*time.Millisecond, 2*time.Second))
-	work(t, client, 200, func(events *counts) {
-		events.reach(t, corvo.EventStarted, 50)
+	client := ConnectTo(t, "http://"+proxy.address, corvo.WithPing(200*time.Millisecond, 2*time.Second))
+	work(t, client, 200, func(events *Counts) {
+		events.Reach(t, corvo.EventStarted, 50)
 		proxy.silence()
 	})
 }
@@ -114,7 +86,7 @@ type proxy struct {
 
 func newProxy(t *testing.T, to string) *proxy {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	Must(t, err)
 	t.Cleanup(func() { listener.Close() })
 	p := &proxy{address: listener.Addr().String(), silent: new(atomic.Bool)}
 	go func() {

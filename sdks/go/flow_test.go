@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/corvotest"
 	"corvo.dev/corvo/internal/servertest"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 	"corvo.dev/corvo/outbox"
 )
 
@@ -48,21 +48,14 @@ func (timed) Defaults() []corvo.EnqueueOption {
 	return []corvo.EnqueueOption{corvo.WithTimeLimit(time.Millisecond)}
 }
 
-func expectEqual(t *testing.T, got, want any) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
-
 func TestACallAddsToTheFlowOfThePayloadType(t *testing.T) {
 	client := corvotest.Recorder(t)
 	_, err := client.EnqueueMany(t.Context(),
 		corvo.Add(summary{"acme", 7}, corvo.WithLimit("tenant", "x", 2), corvo.WithSequence(corvo.Sequence{Key: "s"})),
 		corvo.Add(corvo.To("q", nil), corvo.WithGroup(""), corvo.WithTimeLimit(time.Second)))
-	must(t, err)
+	Must(t, err)
 	added := corvotest.Added(t, client)
-	expectEqual(t, added[0].Flow, &corvo.Flow{
+	ExpectEqual(t, added[0].Flow, &corvo.Flow{
 		Group: "acme", Limits: []corvo.LimitUse{{Name: "tenant", Key: "x", Cost: 2}, {Name: "tokens", Cost: 7}},
 		Sequence: &corvo.Sequence{Key: "s", Mode: corvo.SequenceModeAppend},
 	})
@@ -120,50 +113,50 @@ func TestHandlersThatCannotWorkPanic(t *testing.T) {
 }
 
 func TestACollectorIsEnqueuedAsAnItemAndHandledAsASlice(t *testing.T) {
-	client, _ := connect(t)
-	first, err := client.Enqueue(within(t), click{"a", "1"})
-	must(t, err)
-	rest, err := client.EnqueueMany(within(t), corvo.Add(click{"b", "2"}), corvo.Add(click{"a", "3"}))
-	must(t, err)
+	client, _ := Connect(t)
+	first, err := client.Enqueue(Within(t), click{"a", "1"})
+	Must(t, err)
+	rest, err := client.EnqueueMany(Within(t), corvo.Add(click{"b", "2"}), corvo.Add(click{"a", "3"}))
+	Must(t, err)
 	if rest[0].Merged || rest[1] != (corvo.Enqueued{ID: first.ID, Merged: true}) {
 		t.Fatalf("got %+v after %+v", rest, first)
 	}
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleCollected(worker, func(_ context.Context, job *corvo.Job[[]click]) error { return job.SetResult(job.Payload) })
-	start(t, worker)
-	job, err := client.Finished(within(t), first.ID)
-	must(t, err)
+	Start(t, worker)
+	job, err := client.Finished(Within(t), first.ID)
+	Must(t, err)
 	var items []click
-	must(t, job.ReadResult(&items))
-	expectEqual(t, items, []click{{"a", "1"}, {"a", "3"}})
+	Must(t, job.ReadResult(&items))
+	ExpectEqual(t, items, []click{{"a", "1"}, {"a", "3"}})
 }
 
 func TestTheServerAcceptsAnOutboxRowWithAFlow(t *testing.T) {
-	client, queue := connect(t)
-	_, err := admin.New(client).Limits.Put(within(t), "outbox", admin.LimitOptions{Queues: []string{queue}, Concurrency: 1})
-	must(t, err)
+	client, queue := Connect(t)
+	_, err := admin.New(client).Limits.Put(Within(t), "outbox", admin.LimitOptions{Queues: []string{queue}, Concurrency: 1})
+	Must(t, err)
 	sequence := corvo.Sequence{Key: "s", Mode: corvo.SequenceModeReplace, MaxDelay: time.Minute}
 	_, row, err := outbox.Row(corvo.To(queue, nil),
 		corvo.WithGroup("g"), corvo.WithLimit("outbox", "k", 2), corvo.WithSequence(sequence), corvo.WithTimeLimit(time.Hour))
-	must(t, err)
+	Must(t, err)
 	response, err := http.Post(servertest.Shared(t).URL+"/api/v1/enqueue", "application/json", strings.NewReader(row))
-	must(t, err)
+	Must(t, err)
 	defer response.Body.Close()
 	var body map[string]any
-	must(t, json.NewDecoder(response.Body).Decode(&body))
-	job, err := client.Job(within(t), fmt.Sprint(body["job_id"]))
+	Must(t, json.NewDecoder(response.Body).Decode(&body))
+	job, err := client.Job(Within(t), fmt.Sprint(body["job_id"]))
 	if err != nil {
 		t.Fatal(body, err)
 	}
 	limits := []corvo.LimitUse{{Name: "outbox", Key: "k", Cost: 2}}
-	expectEqual(t, job.Flow, &corvo.Flow{Group: "g", Limits: limits, Sequence: &sequence})
-	expectEqual(t, job.TimeLimit, time.Hour)
+	ExpectEqual(t, job.Flow, &corvo.Flow{Group: "g", Limits: limits, Sequence: &sequence})
+	ExpectEqual(t, job.TimeLimit, time.Hour)
 }
 
 func TestWorkShowsChargesPausesAndTimeLimits(t *testing.T) {
 	worker := corvo.NewWorker(corvotest.Recorder(t))
 	corvo.Handle(worker, func(_ context.Context, job *corvo.Job[summary]) error {
-		must(t, errors.Join(job.Charge("tenant", 1), job.Charge("tenant", 2)))
+		Must(t, errors.Join(job.Charge("tenant", 1), job.Charge("tenant", 2)))
 		if job.Flow.Group == "typo" {
 			return job.Charge("token", 1)
 		}
@@ -172,7 +165,7 @@ func TestWorkShowsChargesPausesAndTimeLimits(t *testing.T) {
 	corvo.Handle(worker, func(ctx context.Context, _ *corvo.Job[timed]) error { <-ctx.Done(); return nil })
 
 	done := corvotest.Work(t, worker, summary{"tokens", 31})
-	expectEqual(t, []any{done.Outcome, done.Limit, done.Delay, done.Charges},
+	ExpectEqual(t, []any{done.Outcome, done.Limit, done.Delay, done.Charges},
 		[]any{"rate_limited", "tokens", 30 * time.Second, map[string]int{"tenant": 3, "tokens": 0}})
 	for payload, message := range map[summary]string{
 		{"typo", 2}:       `"token" was passed to Charge, but the job does not use it; its limits are: tenant, tokens`,
@@ -183,7 +176,7 @@ func TestWorkShowsChargesPausesAndTimeLimits(t *testing.T) {
 		if done.Outcome != "fail" || !strings.Contains(done.Err.Error(), message) {
 			t.Errorf("got %+v", done)
 		}
-		expectEqual(t, done.Charges, map[string]int{"tenant": 3})
+		ExpectEqual(t, done.Charges, map[string]int{"tenant": 3})
 	}
 	if done = corvotest.Work(t, worker, timed{}); done.Outcome != "fail" || !errors.Is(done.Err, corvo.Timeout) {
 		t.Errorf("got %+v", done)
@@ -200,15 +193,15 @@ func TestOutcomesAcceptADelayThatHasPassed(t *testing.T) {
 			worker := corvo.NewWorker(corvotest.Recorder(t))
 			corvo.Handle(worker, func(context.Context, *corvo.Job[summary]) error { return outcome })
 			done := corvotest.Work(t, worker, summary{"tokens", 1})
-			expectEqual(t, []any{done.Outcome, done.Delay}, want)
+			ExpectEqual(t, []any{done.Outcome, done.Delay}, want)
 		}
 	}
 }
 
 func TestAHandlerHearsOfItsReplacementWithoutWaitingForAHeartbeat(t *testing.T) {
-	client, queue := connect(t)
-	var events counts
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithLease(24*time.Hour), events.option())
+	client, queue := Connect(t)
+	var events Counts
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithLease(24*time.Hour), events.Option())
 	causes := make(chan error, 1)
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[bool]) error {
 		if job.Payload {
@@ -217,13 +210,13 @@ func TestAHandlerHearsOfItsReplacementWithoutWaitingForAHeartbeat(t *testing.T) 
 		}
 		return nil
 	})
-	start(t, worker)
+	Start(t, worker)
 	for _, hangs := range []bool{true, false} {
-		_, err := client.Enqueue(within(t), corvo.To(queue, hangs), corvo.WithSequence(corvo.Sequence{Key: "k", Mode: corvo.SequenceModeCancel}))
-		must(t, err)
-		events.reach(t, corvo.EventStarted, 1)
+		_, err := client.Enqueue(Within(t), corvo.To(queue, hangs), corvo.WithSequence(corvo.Sequence{Key: "k", Mode: corvo.SequenceModeCancel}))
+		Must(t, err)
+		events.Reach(t, corvo.EventStarted, 1)
 	}
-	if cause := receive(t, causes); !errors.Is(cause, corvo.LeaseLost) {
+	if cause := Receive(t, causes); !errors.Is(cause, corvo.LeaseLost) {
 		t.Error(cause)
 	}
 }

@@ -2,7 +2,6 @@ package corvo_test
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"sync/atomic"
@@ -12,20 +11,14 @@ import (
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/internal/servertest"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
-func expectReason(t *testing.T, err error, wanted corvo.Reason) {
-	t.Helper()
-	if e := new(corvo.Error); !errors.As(err, &e) || e.Reason != wanted {
-		t.Errorf("%s, not %s: %v", string(e.Reason), string(wanted), err)
-	}
-}
-
 func TestStatus(t *testing.T) {
-	client, queue := connect(t)
-	addJob(t, client, queue)
-	s, err := admin.New(client).Status(within(t))
-	must(t, err)
+	client, queue := Connect(t)
+	AddJob(t, client, queue)
+	s, err := admin.New(client).Status(Within(t))
+	Must(t, err)
 	if s.Status != "healthy" || s.State != "Leader" || s.LeaderID != s.NodeID || !s.Durable || s.Shards != 1 ||
 		s.Term == 0 || s.AppliedIndex == 0 || s.CommitIndex < s.AppliedIndex || s.LiveJobs == 0 || s.StateBytes == 0 ||
 		s.LeaderSince.IsZero() || len(s.Nodes) != 1 {
@@ -37,16 +30,16 @@ func TestStatus(t *testing.T) {
 }
 
 func TestADrainedQueueHandsOutNoJobs(t *testing.T) {
-	client, queue := connect(t)
-	addJob(t, client, queue)
+	client, queue := Connect(t)
+	AddJob(t, client, queue)
 	fetched := func() int {
-		jobs, err := client.Fetch(within(t), corvo.FetchOptions{Queues: []string{queue}, Wait: -1})
-		must(t, err)
+		jobs, err := client.Fetch(Within(t), corvo.FetchOptions{Queues: []string{queue}, Wait: -1})
+		Must(t, err)
 		return len(jobs)
 	}
-	must(t, admin.New(client).DrainQueue(within(t), queue))
+	Must(t, admin.New(client).DrainQueue(Within(t), queue))
 	drained := fetched()
-	must(t, admin.New(client).ResumeQueue(within(t), queue))
+	Must(t, admin.New(client).ResumeQueue(Within(t), queue))
 	if resumed := fetched(); drained != 0 || resumed != 1 {
 		t.Errorf("%d jobs, then %d", drained, resumed)
 	}
@@ -54,18 +47,18 @@ func TestADrainedQueueHandsOutNoJobs(t *testing.T) {
 
 func TestPagesAndFulltext(t *testing.T) {
 	// A full-text search reads every payload, and the shared server can have too many for its time limit.
-	client, queue := connectTo(t, servertest.Start(t).URL), queueName(t)
-	ctx := within(t)
+	client, queue := ConnectTo(t, servertest.Start(t).URL), QueueName(t)
+	ctx := Within(t)
 	word := "w" + queue[len(queue)-12:]
 	var ids []string
 	for n, priority := range []corvo.Priority{corvo.High, corvo.Normal, corvo.Critical} {
 		added, err := client.Enqueue(ctx, corvo.To(queue, word+" "+"abc"[n:n+1]), corvo.WithPriority(priority))
-		must(t, err)
+		Must(t, err)
 		ids = append(ids, added.ID)
 	}
 	options := admin.PageOptions{Sort: "priority", Ascending: true, Limit: 2}
-	first, err := admin.New(caughtUp(t, client)).Search.Page(ctx, admin.JobFilter{Queue: corvo.Ptr(queue)}, options)
-	must(t, err)
+	first, err := admin.New(CaughtUp(t, client)).Search.Page(ctx, admin.JobFilter{Queue: corvo.Ptr(queue)}, options)
+	Must(t, err)
 	if len(first.Jobs) != 2 || first.Jobs[0].ID != ids[2] || first.Jobs[1].ID != ids[0] || first.Total != 3 || first.LogIndex == 0 {
 		t.Errorf("%+v", first)
 	}
@@ -86,46 +79,46 @@ func TestPagesAndFulltext(t *testing.T) {
 		}
 	}
 	_, err = admin.New(client).Search.Fulltext(ctx, "", admin.FulltextOptions{})
-	expectReason(t, err, corvo.Required)
+	ExpectReason(t, err, corvo.Required)
 	_, err = admin.New(client).Search.Fulltext(ctx, word, admin.FulltextOptions{Limit: 501})
-	expectReason(t, err, corvo.InvalidArgument)
+	ExpectReason(t, err, corvo.InvalidArgument)
 	_, err = admin.New(client).Search.Page(ctx, admin.JobFilter{}, admin.PageOptions{Limit: 1001})
-	expectReason(t, err, corvo.InvalidArgument)
+	ExpectReason(t, err, corvo.InvalidArgument)
 }
 
 func TestAdministration(t *testing.T) {
 	const adminKey, otherKey = "the-key-of-the-admin", "the-key-of-a-reader"
 	url := servertest.Start(t).URL
-	_, err := admin.New(connectTo(t, url)).Access.CreateKey(within(t), "ada", admin.KeyOptions{Key: adminKey, Role: "admin"})
-	must(t, err)
-	client := connectTo(t, url, corvo.WithAPIKey(adminKey))
-	access, ctx := admin.New(client).Access, within(t)
+	_, err := admin.New(ConnectTo(t, url)).Access.CreateKey(Within(t), "ada", admin.KeyOptions{Key: adminKey, Role: "admin"})
+	Must(t, err)
+	client := ConnectTo(t, url, corvo.WithAPIKey(adminKey))
+	access, ctx := admin.New(client).Access, Within(t)
 
 	t.Run("keys", func(t *testing.T) {
-		reader := connectTo(t, url, corvo.WithAPIKey(otherKey))
+		reader := ConnectTo(t, url, corvo.WithAPIKey(otherKey))
 		key, err := access.CreateKey(ctx, "bob", admin.KeyOptions{Key: otherKey})
-		must(t, err)
-		must(t, access.SetRole(ctx, "lister", []admin.Permission{{Resource: "queues", Actions: []string{"read"}}}))
-		must(t, access.AssignRole(ctx, key.KeyHash, "lister"))
+		Must(t, err)
+		Must(t, access.SetRole(ctx, "lister", []admin.Permission{{Resource: "queues", Actions: []string{"read"}}}))
+		Must(t, access.AssignRole(ctx, key.KeyHash, "lister"))
 		if roles, err := access.KeyRoles(ctx, key.KeyHash); err != nil || !slices.Equal(roles, []string{"lister"}) {
 			t.Error(roles, err)
 		}
-		expectReason(t, admin.New(reader).Access.SetRateLimits(ctx, "default", admin.RateLimitOptions{}), corvo.PermissionDenied)
+		ExpectReason(t, admin.New(reader).Access.SetRateLimits(ctx, "default", admin.RateLimitOptions{}), corvo.PermissionDenied)
 		_, err = access.CreateKey(ctx, "bob", admin.KeyOptions{Key: otherKey, Enabled: corvo.Ptr(false)})
-		must(t, err)
+		Must(t, err)
 		_, err = admin.New(reader).Queues(ctx)
-		expectReason(t, err, corvo.Unauthenticated)
+		ExpectReason(t, err, corvo.Unauthenticated)
 	})
 	t.Run("rate limits", func(t *testing.T) {
-		must(t, access.CreateNamespace(ctx, "shop", admin.NamespaceOptions{}))
-		must(t, access.CreateNamespace(ctx, "first", admin.NamespaceOptions{Shard: corvo.Ptr(0)}))
-		expectReason(t, access.CreateNamespace(ctx, "second", admin.NamespaceOptions{Shard: corvo.Ptr(1)}), corvo.InvalidValue) // the server has one shard
+		Must(t, access.CreateNamespace(ctx, "shop", admin.NamespaceOptions{}))
+		Must(t, access.CreateNamespace(ctx, "first", admin.NamespaceOptions{Shard: corvo.Ptr(0)}))
+		ExpectReason(t, access.CreateNamespace(ctx, "second", admin.NamespaceOptions{Shard: corvo.Ptr(1)}), corvo.InvalidValue) // the server has one shard
 		if all, err := access.Namespaces(ctx); err != nil || len(all) != 3 || all[1].Name != "first" || all[1].Shard != 0 || all[1].LeaderID != "" {
 			t.Errorf("%+v: %v", all, err)
 		}
 		all := admin.RateLimitOptions{ReadRPS: 0.5, WriteRPS: 2, ReadBurst: 3, WriteBurst: 4}
 		for _, limits := range []admin.RateLimitOptions{all, {WriteBurst: 5}, {}} {
-			must(t, access.SetRateLimits(ctx, "shop", limits))
+			Must(t, access.SetRateLimits(ctx, "shop", limits))
 			stored, err := access.RateLimits(ctx, "shop")
 			got := admin.RateLimitOptions{
 				ReadRPS: stored.ReadRPS, ReadBurst: stored.ReadBurst, WriteRPS: stored.WriteRPS, WriteBurst: stored.WriteBurst,
@@ -134,13 +127,13 @@ func TestAdministration(t *testing.T) {
 				t.Errorf("%+v, not %+v: %v", got, limits, err)
 			}
 		}
-		expectReason(t, access.SetRateLimits(ctx, "shop", admin.RateLimitOptions{ReadBurst: 0.5}), corvo.InvalidValue)
-		expectReason(t, access.SetRateLimits(ctx, "nobody", all), corvo.NotFound)
+		ExpectReason(t, access.SetRateLimits(ctx, "shop", admin.RateLimitOptions{ReadBurst: 0.5}), corvo.InvalidValue)
+		ExpectReason(t, access.SetRateLimits(ctx, "nobody", all), corvo.NotFound)
 	})
 	t.Run("audit log", func(t *testing.T) {
-		must(t, admin.New(client).PauseQueue(ctx, "mail"))
-		must(t, admin.New(client).DrainQueue(ctx, "mail"))
-		must(t, admin.New(client).PauseQueue(ctx, "other"))
+		Must(t, admin.New(client).PauseQueue(ctx, "mail"))
+		Must(t, admin.New(client).DrainQueue(ctx, "mail"))
+		Must(t, admin.New(client).PauseQueue(ctx, "other"))
 		filter := admin.AuditFilter{Subject: "mail", Principal: "ada", Limit: 1, Offset: 1}
 		page, err := access.AuditLog(ctx, filter)
 		if err != nil || page.Total != 2 || len(page.Entries) != 1 {
@@ -161,12 +154,12 @@ func TestAdministration(t *testing.T) {
 		}
 	})
 	t.Run("billing", func(t *testing.T) {
-		id := addJob(t, client, "costly")
+		id := AddJob(t, client, "costly")
 		_, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{"costly"}})
-		must(t, err)
+		Must(t, err)
 		usage := corvo.Usage{InputTokens: 2, OutputTokens: 3, CacheCreationTokens: 4, CacheReadTokens: 5, CostUSD: 0.25}
 		_, err = client.Ack(ctx, id, corvo.AckOptions{Usage: usage})
-		must(t, err)
+		Must(t, err)
 		wanted := []admin.BillingRow{{
 			Namespace: "default", InputTokens: 2, OutputTokens: 3, CacheCreationTokens: 4, CacheReadTokens: 5, CostUSD: 0.25, Count: 1,
 		}}
@@ -176,41 +169,20 @@ func TestAdministration(t *testing.T) {
 			}
 		}
 		_, err = admin.New(client).Budgets.Billing(ctx, admin.BillingOptions{Period: -time.Hour})
-		expectReason(t, err, "INVALID_PERIOD")
+		ExpectReason(t, err, "INVALID_PERIOD")
 	})
-}
-
-func TestAWorkerIsListedWithTheVersionOfItsProgram(t *testing.T) {
-	client, queue := connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithWorkerID(queue), corvo.WithVersion("1.9.2"))
-	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[int]) error {
-		worker.Inner().Introduce(ctx)
-		workers, err := admin.New(client).Workers(ctx)
-		for _, w := range workers {
-			if w.ID == queue {
-				return job.SetResult(append(w.Capabilities, w.Version))
-			}
-		}
-		return err
-	})
-	start(t, worker)
-	var listed []string
-	must(t, client.Call(within(t), corvo.To(queue, 1), &listed))
-	if !slices.Equal(listed, []string{"quiet", "stop", "1.9.2"}) {
-		t.Error(listed)
-	}
 }
 
 func TestTheWaitsBetweenTriesCanBeSet(t *testing.T) {
 	_, err := corvo.Connect(corvo.WithRetryWait(time.Second, time.Millisecond))
-	expectReason(t, err, corvo.InvalidArgument)
+	ExpectReason(t, err, corvo.InvalidArgument)
 	var tries atomic.Int64
-	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	client := ConnectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		tries.Add(1)
 		w.WriteHeader(http.StatusBadGateway)
 	}), corvo.WithTries(50), corvo.WithRetryWait(time.Millisecond, time.Millisecond))
 	_, err = admin.New(client).Status(context.Background()) // with the default waits, 50 tries do not fit into its 30 s
-	if expectReason(t, err, corvo.Unavailable); tries.Load() != 50 {
+	if ExpectReason(t, err, corvo.Unavailable); tries.Load() != 50 {
 		t.Errorf("%d tries", tries.Load())
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"corvo.dev/corvo"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 type panicsInJSON struct{}
@@ -25,14 +26,14 @@ func TestAPanicBesideTheHandlerFailsOnlyTheAttempt(t *testing.T) {
 		"listener":   {returned: errors.New("boom"), onEvent: func(corvo.WorkerEvent) { panic("in the listener") }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			client, queue := connect(t)
+			client, queue := Connect(t)
 			worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(c.onEvent))
 			if c.middleware != nil {
 				worker.Use(c.middleware)
 			}
 			corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error { return c.returned })
-			start(t, worker)
-			err := client.Call(within(t), corvo.To(queue, nil), nil, corvo.WithMaxAttempts(1))
+			Start(t, worker)
+			err := client.Call(Within(t), corvo.To(queue, nil), nil, corvo.WithMaxAttempts(1))
 			if !errors.Is(err, corvo.JobFailed) || !strings.Contains(err.Error(), "boom") {
 				t.Error(err)
 			}

@@ -16,13 +16,14 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // startFlow runs a worker for one job that has a single attempt, and returns the job's ID and the worker's events.
 func startFlow(
 	t *testing.T, client *corvo.Client, handler func(context.Context) error, options ...corvo.WorkerOption,
 ) (id string, events chan corvo.WorkerEventType, stop func()) {
-	queue := queueName(t)
+	queue := QueueName(t)
 	events = make(chan corvo.WorkerEventType, 100)
 	worker := corvo.NewWorker(client, append(options, corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 		if e.Type != corvo.EventStarted && e.Type != corvo.EventConnectionLost {
@@ -30,9 +31,9 @@ func startFlow(
 		}
 	}))...)
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, _ *corvo.Job[any]) error { return handler(ctx) })
-	job, err := client.Enqueue(within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
-	must(t, err)
-	return job.ID, events, start(t, worker)
+	job, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
+	Must(t, err)
+	return job.ID, events, Start(t, worker)
 }
 
 func runStep(ctx context.Context, name string, do func(context.Context) error) error {
@@ -42,13 +43,13 @@ func runStep(ctx context.Context, name string, do func(context.Context) error) e
 
 func expectJob(t *testing.T, client *corvo.Client, id string, state corvo.JobState, steps int) {
 	t.Helper()
-	if job, err := client.Job(within(t), id); err != nil || job.State != state || job.StepCount != steps {
+	if job, err := client.Job(Within(t), id); err != nil || job.State != state || job.StepCount != steps {
 		t.Fatalf("want a %s job with %d steps, got %+v, %v", state, steps, job, err)
 	}
 }
 
 func TestAStepCancelsItsJobAtAShutdownBesideACutOffStep(t *testing.T) {
-	client, _ := connect(t)
+	client, _ := Connect(t)
 	started, cutOff := make(chan struct{}, 2), make(chan struct{})
 	id, _, stop := startFlow(t, client, func(ctx context.Context) error {
 		go func() {
@@ -66,14 +67,14 @@ func TestAStepCancelsItsJobAtAShutdownBesideACutOffStep(t *testing.T) {
 			return corvo.Cancel("no longer needed")
 		})
 	}, corvo.WithShutdownTimeout(time.Millisecond))
-	receive(t, started)
-	receive(t, started)
+	Receive(t, started)
+	Receive(t, started)
 	stop()
 	expectJob(t, client, id, corvo.StateCancelled, 2)
 }
 
 func TestAStepWithOneAttemptSnoozesAfterACancelledStep(t *testing.T) {
-	client, _ := connect(t)
+	client, _ := Connect(t)
 	var starts, charges atomic.Int32
 	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
 		race, cancel := context.WithCancel(ctx)
@@ -89,8 +90,8 @@ func TestAStepWithOneAttemptSnoozesAfterACancelledStep(t *testing.T) {
 			return nil
 		})
 	})
-	receive(t, events)
-	receive(t, events)
+	Receive(t, events)
+	Receive(t, events)
 	expectJob(t, client, id, corvo.StateCompleted, 2)
 	if starts.Load() != 1 {
 		t.Fatalf("the cancelled function started %d times", starts.Load())
@@ -99,29 +100,29 @@ func TestAStepWithOneAttemptSnoozesAfterACancelledStep(t *testing.T) {
 
 func TestAnInterruptedStepsOwnErrorIsNotRecorded(t *testing.T) {
 	for _, state := range []corvo.JobState{corvo.StatePending, corvo.StateCancelled} {
-		client, _ := connect(t)
+		client, _ := Connect(t)
 		started, later := make(chan struct{}), make(chan error, 1)
 		id, _, stop := startFlow(t, client, func(ctx context.Context) error {
 			_ = runStep(ctx, "a", func(ctx context.Context) error { close(started); <-ctx.Done(); return ctx.Err() })
 			later <- runStep(ctx, "b", func(context.Context) error { return nil })
 			return nil
 		}, corvo.WithShutdownTimeout(time.Millisecond))
-		receive(t, started)
+		Receive(t, started)
 		want := corvo.Shutdown
 		if state == corvo.StateCancelled {
-			_, err := client.Cancel(within(t), id, corvo.WithForce())
-			must(t, err)
+			_, err := client.Cancel(Within(t), id, corvo.WithForce())
+			Must(t, err)
 			want = corvo.LeaseLost
 		} else {
 			stop()
 		}
-		if err := receive(t, later); !errors.Is(err, want) {
+		if err := Receive(t, later); !errors.Is(err, want) {
 			t.Fatal(err)
 		}
 		expectJob(t, client, id, state, 1)
 		// The job has a single attempt, so the server fails the step at a shutdown.
-		steps, err := client.Steps(within(t), id)
-		must(t, err)
+		steps, err := client.Steps(Within(t), id)
+		Must(t, err)
 		if step := steps.Steps[0]; (step.Failures == 1) != (want == corvo.Shutdown) || (step.ErrorReason == "INTERRUPTED") != (want == corvo.Shutdown) {
 			t.Fatalf("%+v", step)
 		}
@@ -129,42 +130,42 @@ func TestAnInterruptedStepsOwnErrorIsNotRecorded(t *testing.T) {
 }
 
 func TestAJobSuspendsEvenIfItsHandlerNeverReturns(t *testing.T) {
-	client, _ := connect(t)
+	client, _ := Connect(t)
 	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
 		_ = corvo.Sleep(ctx, "a", time.Hour)
 		<-ctx.Done()
 		return nil
 	}, corvo.WithStuckGrace(time.Millisecond))
-	for receive(t, events) != corvo.EventSuspended {
+	for Receive(t, events) != corvo.EventSuspended {
 	}
 	expectJob(t, client, id, corvo.StateScheduled, 1)
 }
 
 func TestAHeartbeatWakesAWaitWhileAnotherStepRuns(t *testing.T) {
-	client, _ := connect(t)
+	client, _ := Connect(t)
 	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
 		started, received := make(chan struct{}), make(chan error)
 		go func() { <-started; _, _, err := corvo.WaitFor[bool](ctx, "go", time.Hour); received <- err }()
 		return runStep(ctx, "long", func(context.Context) error { close(started); return <-received })
 	}, corvo.WithLease(6*time.Second))
 	for steps := 0; steps < 2; time.Sleep(10 * time.Millisecond) { // the wait is recorded without an event
-		job, err := client.Job(within(t), id)
-		must(t, err)
+		job, err := client.Job(Within(t), id)
+		Must(t, err)
 		steps = job.StepCount
 	}
-	must(t, client.Signal(within(t), id, "go", true))
-	receive(t, events)
+	Must(t, client.Signal(Within(t), id, "go", true))
+	Receive(t, events)
 	expectJob(t, client, id, corvo.StateCompleted, 2)
 }
 
 func TestASleepBesideARunningStepContinuesWithoutAHeartbeat(t *testing.T) {
-	client, _ := connect(t)
+	client, _ := Connect(t)
 	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
 		started, slept := make(chan struct{}), make(chan error)
 		go func() { <-started; slept <- corvo.Sleep(ctx, "short", 50*time.Millisecond) }()
 		return runStep(ctx, "long", func(context.Context) error { close(started); return <-slept })
 	}, corvo.WithLease(24*time.Hour))
-	receive(t, events)
+	Receive(t, events)
 	expectJob(t, client, id, corvo.StateCompleted, 2)
 }
 
@@ -183,7 +184,7 @@ func (l *lossyTransport) RoundTrip(request *http.Request) (*http.Response, error
 func TestParallelStepsCountOnceWhenResponsesAreLost(t *testing.T) {
 	const steps = 200
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
-	client, _ := connect(t, corvo.WithRoundTripper(new(lossyTransport)), corvo.WithTransport(corvo.TransportHTTP1))
+	client, _ := Connect(t, corvo.WithRoundTripper(new(lossyTransport)), corvo.WithTransport(corvo.TransportHTTP1))
 	id, _, _ := startFlow(t, client, func(ctx context.Context) (err error) {
 		errs := make(chan error)
 		for i := range steps {
@@ -202,12 +203,12 @@ func TestParallelStepsCountOnceWhenResponsesAreLost(t *testing.T) {
 		return errors.Join(err, corvo.Sleep(ctx, "replay", 300*time.Millisecond))
 	})
 	text := ""
-	for entry, err := range client.Output(within(t), id) {
-		must(t, err)
+	for entry, err := range client.Output(Within(t), id) {
+		Must(t, err)
 		text += entry.Text
 	}
 	expectJob(t, client, id, corvo.StateCompleted, steps+1)
-	if job, _ := client.Job(within(t), id); len(text) != steps || job.CostUSD != steps {
+	if job, _ := client.Job(Within(t), id); len(text) != steps || job.CostUSD != steps {
 		t.Fatalf("the steps wrote %d times and cost $%v", len(text), job.CostUSD)
 	}
 }
@@ -230,7 +231,7 @@ func (c *nameCounter) RoundTrip(request *http.Request) (*http.Response, error) {
 func TestParallelStepsReportAHandledFailureOnce(t *testing.T) {
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
 	counter := &nameCounter{name: "booking"}
-	client, _ := connect(t, corvo.WithRoundTripper(counter), corvo.WithTransport(corvo.TransportHTTP1))
+	client, _ := Connect(t, corvo.WithRoundTripper(counter), corvo.WithTransport(corvo.TransportHTTP1))
 	_, events, _ := startFlow(t, client, func(ctx context.Context) error {
 		_ = runStep(ctx, "booking", func(context.Context) error { return errors.New("sold out") })
 		var undone sync.WaitGroup
@@ -244,13 +245,13 @@ func TestParallelStepsReportAHandledFailureOnce(t *testing.T) {
 		undone.Wait()
 		return nil
 	})
-	if receive(t, events); counter.count.Load() != 3 {
+	if Receive(t, events); counter.count.Load() != 3 {
 		t.Fatalf("want one write each for the beginning, the failure and its handling, got %d", counter.count.Load())
 	}
 }
 
 func TestAGoroutineThatOutlivesASuspendedHandlerWakesTheJob(t *testing.T) {
-	client, _ := connect(t)
+	client, _ := Connect(t)
 	suspended, sent := make(chan struct{}), make(chan struct{})
 	_, events, _ := startFlow(t, client, func(ctx context.Context) error {
 		go func() {
@@ -262,15 +263,15 @@ func TestAGoroutineThatOutlivesASuspendedHandlerWakesTheJob(t *testing.T) {
 		}()
 		return corvo.Sleep(ctx, "reply", time.Hour)
 	})
-	for receive(t, events) != corvo.EventSuspended {
+	for Receive(t, events) != corvo.EventSuspended {
 	}
 	close(suspended)
-	receive(t, sent)
+	Receive(t, sent)
 }
 
 func TestAJobThatHasToWaitForItsChildrenCountsAsSuspended(t *testing.T) {
-	client, _ := connect(t)
-	child := queueName(t) + "-child"
+	client, _ := Connect(t)
+	child := QueueName(t) + "-child"
 	started, cancelled := make(chan struct{}), make(chan struct{})
 	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
 		_, _ = corvo.Start[any](ctx, "flight", corvo.To(child, nil), corvo.WithUncancellableChild())
@@ -279,13 +280,13 @@ func TestAJobThatHasToWaitForItsChildrenCountsAsSuspended(t *testing.T) {
 		_ = corvo.Sleep(ctx, "hold", time.Hour)
 		return runStep(ctx, "undo", func(context.Context) error { return nil })
 	})
-	receive(t, started)
+	Receive(t, started)
 	_, err := client.Cancel(context.Background(), id)
 	close(cancelled)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if event := receive(t, events); event != corvo.EventSuspended {
+	if event := Receive(t, events); event != corvo.EventSuspended {
 		t.Fatal(event)
 	}
 	expectJob(t, client, id, corvo.StateScheduled, 2)

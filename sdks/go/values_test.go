@@ -11,6 +11,7 @@ import (
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 type tree struct {
@@ -21,20 +22,20 @@ type tree struct {
 }
 
 func TestValuesArriveUnchanged(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[tree]) error {
 		job.AddArtifact("report", "s3://reports/1")
 		return job.SetResult(job.Payload)
 	})
-	start(t, worker)
+	Start(t, worker)
 	sent := tree{Name: "\uFFFD", Children: []*tree{{Meta: map[string]any{"id": json.Number("1234567890123456789")}}}}
-	added, err := client.Enqueue(within(t), corvo.To(queue, sent), corvo.WithPriority(corvo.LowPriority(7)))
-	must(t, err)
-	job, err := client.Finished(within(t), added.ID)
-	must(t, err)
+	added, err := client.Enqueue(Within(t), corvo.To(queue, sent), corvo.WithPriority(corvo.LowPriority(7)))
+	Must(t, err)
+	job, err := client.Finished(Within(t), added.ID)
+	Must(t, err)
 	var result tree
-	must(t, job.ReadResult(&result))
+	Must(t, job.ReadResult(&result))
 	if !reflect.DeepEqual(result, sent) || job.Priority != "7" ||
 		!slices.Equal(job.Artifacts, []corvo.Artifact{{Name: "report", URL: "s3://reports/1"}}) {
 		t.Errorf("%s, %+v", job.Result, job)
@@ -42,21 +43,21 @@ func TestValuesArriveUnchanged(t *testing.T) {
 }
 
 func TestTextThatJSONWouldChangeIsRejected(t *testing.T) {
-	client := connectTo(t, "http://127.0.0.1:1") // no server is there
+	client := ConnectTo(t, "http://127.0.0.1:1") // no server is there
 	cyclic := &tree{Name: "caf\xe9"}
 	cyclic.Parent = cyclic
 	for _, value := range []any{
 		"caf\xe9", json.RawMessage("{\"a\":\"caf\xe9\"}"), map[string]int{"caf\xe9": 1}, tree{Children: []*tree{cyclic}},
 	} {
-		_, ofEnqueue := client.Enqueue(within(t), corvo.To("q", value))
-		_, ofList := client.EnqueueMany(within(t), corvo.Add(corvo.To("q", value)))
+		_, ofEnqueue := client.Enqueue(Within(t), corvo.To("q", value))
+		_, ofList := client.EnqueueMany(Within(t), corvo.Add(corvo.To("q", value)))
 		for _, err := range []error{ofEnqueue, ofList, new(corvo.Delivery).SetResult(value)} {
 			if !errors.Is(err, corvo.InvalidArgument) || !strings.Contains(err.Error(), "UTF-8") {
 				t.Errorf("%T: %v", value, err)
 			}
 		}
 	}
-	must(t, new(corvo.Delivery).SetResult([]any{json.RawMessage(`"\ufffd"`), []byte("caf\xe9")}))
+	Must(t, new(corvo.Delivery).SetResult([]any{json.RawMessage(`"\ufffd"`), []byte("caf\xe9")}))
 }
 
 type hidden struct{ id int }
@@ -66,7 +67,7 @@ func TestAStructIsRejectedOnlyIfAllOfItWouldBeLost(t *testing.T) {
 		hidden
 		Counts map[string]int
 	}
-	must(t, new(corvo.Delivery).SetResult(report{hidden{7}, map[string]int{}}))
+	Must(t, new(corvo.Delivery).SetResult(report{hidden{7}, map[string]int{}}))
 	type named struct {
 		hidden `json:"part"`
 	}
@@ -78,19 +79,19 @@ func TestAStructIsRejectedOnlyIfAllOfItWouldBeLost(t *testing.T) {
 }
 
 func TestWhatTheClientReturnsSurvivesJSON(t *testing.T) {
-	client, queue := connect(t)
-	ctx, id := within(t), addJob(t, client, queue)
+	client, queue := Connect(t)
+	ctx, id := Within(t), AddJob(t, client, queue)
 	job, err := client.Job(ctx, id)
-	must(t, err)
+	Must(t, err)
 	page, err := admin.New(client).Events(ctx, admin.ListEventsOptions{JobIDs: []string{id}, Limit: 1})
-	must(t, err)
+	Must(t, err)
 	why, err := admin.New(client).Explain(ctx, id)
-	must(t, err)
+	Must(t, err)
 	for _, value := range []any{job, &page.Events[0], &why} {
 		text, err := json.Marshal(value)
-		must(t, err)
+		Must(t, err)
 		back := reflect.New(reflect.TypeOf(value))
-		must(t, json.Unmarshal(text, back.Interface()))
+		Must(t, json.Unmarshal(text, back.Interface()))
 		if again, _ := json.Marshal(back.Interface()); string(again) != string(text) {
 			t.Errorf("%s became %s", text, again)
 		}
@@ -108,14 +109,14 @@ func (w withDefaults) Queue() string                   { return w.queue }
 func (w withDefaults) Defaults() []corvo.EnqueueOption { return w.options }
 
 func TestDefaultsHoldForBatchCallbacks(t *testing.T) {
-	client, queue := connect(t)
-	ctx := within(t)
+	client, queue := Connect(t)
+	ctx := Within(t)
 	later := withDefaults{queue + "-later", []corvo.EnqueueOption{corvo.WithMaxAttempts(9), corvo.WithPriority(corvo.High)}}
 	_, added, err := client.EnqueueBatch(ctx, []corvo.NewJob{corvo.Add(corvo.To(queue, 1))}, later)
-	must(t, err)
-	cancelJob(t, client, added[0].ID)
+	Must(t, err)
+	CancelJob(t, client, added[0].ID)
 	fetched, err := client.Fetch(ctx, corvo.FetchOptions{Queues: []string{later.queue}})
-	must(t, err)
+	Must(t, err)
 	if job, err := client.Job(ctx, fetched[0].ID); err != nil || job.MaxAttempts != 9 || job.Priority != corvo.High {
 		t.Errorf("%+v, %v", job, err)
 	}
@@ -126,14 +127,14 @@ func TestDefaultsHoldForBatchCallbacks(t *testing.T) {
 }
 
 func TestANoteReachesTheEventOrIsRejected(t *testing.T) {
-	client, queue := connect(t)
-	id := addJob(t, client, queue)
-	if err := client.Delete(within(t), id, corvo.WithNote("why")); !errors.Is(err, corvo.InvalidArgument) {
+	client, queue := Connect(t)
+	id := AddJob(t, client, queue)
+	if err := client.Delete(Within(t), id, corvo.WithNote("why")); !errors.Is(err, corvo.InvalidArgument) {
 		t.Error(err)
 	}
-	_, err := client.Cancel(within(t), id, corvo.WithNote("ordered twice"))
-	must(t, err)
-	page, err := admin.New(client).Events(within(t), admin.ListEventsOptions{JobIDs: []string{id}, Types: []string{"cancelled"}, Limit: 1})
+	_, err := client.Cancel(Within(t), id, corvo.WithNote("ordered twice"))
+	Must(t, err)
+	page, err := admin.New(client).Events(Within(t), admin.ListEventsOptions{JobIDs: []string{id}, Types: []string{"cancelled"}, Limit: 1})
 	events := page.Events
 	if err != nil || len(events) != 1 || events[0].Reason != "ordered twice" {
 		t.Error(events, err)
@@ -141,9 +142,9 @@ func TestANoteReachesTheEventOrIsRejected(t *testing.T) {
 }
 
 func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
-	client, queue := connect(t)
-	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
-	must(t, err)
+	client, queue := Connect(t)
+	added, err := client.Enqueue(Within(t), corvo.To(queue, 1))
+	Must(t, err)
 	search, filter, none := admin.New(client).Search, admin.JobFilter{Queue: corvo.Ptr(queue)}, corvo.Ptr[int64](0)
 	for reason, targets := range map[corvo.Reason][]admin.BulkTarget{
 		corvo.InvalidArgument: {
@@ -157,33 +158,33 @@ func TestBulkWithAnEmptyConditionOrAWrongCountChangesNothing(t *testing.T) {
 		corvo.ScopeChanged: {{Jobs: filter, ExpectedCount: none}, {Jobs: admin.JobIDs{added.ID}, ExpectedCount: none}},
 	} {
 		for _, target := range targets {
-			if _, err := search.Bulk(within(t), admin.BulkCancel, target); !errors.Is(err, reason) {
+			if _, err := search.Bulk(Within(t), admin.BulkCancel, target); !errors.Is(err, reason) {
 				t.Errorf("%+v: got %v, want %s", target, err, reason)
 			}
 		}
 	}
 	noIDs := admin.BulkTarget{Jobs: admin.JobIDs(nil)}
-	if done, err := search.Bulk(within(t), admin.BulkCancel, noIDs); err != nil || done.Affected != 0 {
+	if done, err := search.Bulk(Within(t), admin.BulkCancel, noIDs); err != nil || done.Affected != 0 {
 		t.Errorf("an empty list of IDs: %+v, %v", done, err)
 	}
 	for name, count := range map[string]int64{queue + ".unused": 0, queue: 1} {
 		target := admin.BulkTarget{Jobs: admin.JobFilter{Queue: corvo.Ptr(name)}, ExpectedCount: &count}
-		if done, err := search.Bulk(within(t), admin.BulkCancel, target); err != nil || done.Affected != count {
+		if done, err := search.Bulk(Within(t), admin.BulkCancel, target); err != nil || done.Affected != count {
 			t.Errorf("%s: %+v, %v", name, done, err)
 		}
 	}
 }
 
 func TestNoKeyIsCreatedWithAnEmptyRestriction(t *testing.T) {
-	client := connectTo(t, "http://127.0.0.1:1") // no server is there
+	client := ConnectTo(t, "http://127.0.0.1:1") // no server is there
 	for _, options := range []admin.KeyOptions{{Namespace: corvo.Ptr("")}, {QueueScope: corvo.Ptr("")}} {
-		_, err := admin.New(client).Access.CreateKey(within(t), "ada", options)
-		expectReason(t, err, corvo.InvalidArgument)
+		_, err := admin.New(client).Access.CreateKey(Within(t), "ada", options)
+		ExpectReason(t, err, corvo.InvalidArgument)
 	}
 }
 
 func TestInvalidArgumentsAreRejectedByName(t *testing.T) {
-	client, ctx := connectTo(t, "http://127.0.0.1:1"), within(t) // no server is there
+	client, ctx := ConnectTo(t, "http://127.0.0.1:1"), Within(t) // no server is there
 	_, ofState := admin.New(client).Search.Page(ctx, admin.JobFilter{States: []corvo.JobState{"failed"}}, admin.PageOptions{})
 	_, ofEvents := admin.New(client).Webhooks.Set(ctx, "https://h.example", admin.WebhookOptions{Events: []string{"daed"}})
 	for field, err := range map[string]error{
@@ -199,7 +200,7 @@ func TestInvalidArgumentsAreRejectedByName(t *testing.T) {
 }
 
 func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
 		for range 101 {
@@ -207,20 +208,20 @@ func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
 		}
 		return nil
 	})
-	start(t, worker)
-	added, err := client.Enqueue(within(t), corvo.To(queue, nil), corvo.WithBackoff(corvo.NoBackoff))
-	must(t, err)
-	job, err := client.Finished(within(t), added.ID)
-	must(t, err)
+	Start(t, worker)
+	added, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithBackoff(corvo.NoBackoff))
+	Must(t, err)
+	job, err := client.Finished(Within(t), added.ID)
+	Must(t, err)
 	if job.State != "dead" || job.Attempt != 1 {
 		t.Errorf("%+v", job)
 	}
 }
 
 func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
-	client, queue := connect(t)
-	must(t, admin.New(client).Budgets.Set(within(t), admin.QueueBudget(queue), admin.Budget{PerJobUSD: corvo.Ptr(1.0)}))
-	t.Cleanup(func() { must(t, admin.New(client).Budgets.Delete(context.Background(), admin.QueueBudget(queue))) })
+	client, queue := Connect(t)
+	Must(t, admin.New(client).Budgets.Set(Within(t), admin.QueueBudget(queue), admin.Budget{PerJobUSD: corvo.Ptr(1.0)}))
+	t.Cleanup(func() { Must(t, admin.New(client).Budgets.Delete(context.Background(), admin.QueueBudget(queue))) })
 	losses := make(chan error, 10)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 		if e.Type == corvo.EventLeaseLost {
@@ -238,18 +239,18 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 		}
 		return err
 	})
-	start(t, worker)
+	Start(t, worker)
 	for call, budget := range map[string]string{"step": "per-job budget for queue", "commit": "per-job budget exceeded", "usage": "per-job budget exceeded"} {
-		_, err := client.Enqueue(within(t), corvo.To(queue, call))
-		must(t, err)
-		if err := receive(t, losses); !strings.Contains(err.Error(), budget) {
+		_, err := client.Enqueue(Within(t), corvo.To(queue, call))
+		Must(t, err)
+		if err := Receive(t, losses); !strings.Contains(err.Error(), budget) {
 			t.Error(err)
 		}
 	}
 }
 
 func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
 		return func(ctx context.Context, d *corvo.Delivery) error {
@@ -262,27 +263,27 @@ func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
 		}
 		return nil
 	})
-	start(t, worker)
-	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
-	must(t, err)
-	job, err := client.Finished(within(t), added.ID)
-	must(t, err)
+	Start(t, worker)
+	added, err := client.Enqueue(Within(t), corvo.To(queue, 1))
+	Must(t, err)
+	job, err := client.Finished(Within(t), added.ID)
+	Must(t, err)
 	if job.State != corvo.StateDead || job.Attempt != 2 {
 		t.Errorf("the job is %s after attempt %d", job.State, job.Attempt)
 	}
 }
 
 func TestJobsAcceptsAKeyButNoTextThatLooksLikeOne(t *testing.T) {
-	client, queue := connect(t)
-	added, err := client.Enqueue(within(t), corvo.To(queue, 1), corvo.WithUniqueKey("order#7"))
-	must(t, err)
-	jobs, err := client.Jobs(within(t), corvo.ByUniqueKey(queue, "order#7"))
+	client, queue := Connect(t)
+	added, err := client.Enqueue(Within(t), corvo.To(queue, 1), corvo.WithUniqueKey("order#7"))
+	Must(t, err)
+	jobs, err := client.Jobs(Within(t), corvo.ByUniqueKey(queue, "order#7"))
 	if err != nil || len(jobs) != 1 || jobs[0].ID != added.ID {
 		t.Error(jobs, err)
 	}
 	altered := strings.Replace(corvo.ByUniqueKey(queue, "order#8"), "order#8", "order#7", 1)
 	for _, forged := range []string{"unique:" + queue + "=order#7", altered} {
-		if _, err := client.Jobs(within(t), forged); !errors.Is(err, corvo.NotFound) {
+		if _, err := client.Jobs(Within(t), forged); !errors.Is(err, corvo.NotFound) {
 			t.Error(forged, err)
 		}
 	}

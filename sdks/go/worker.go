@@ -12,7 +12,6 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/worker"
 )
 
@@ -36,7 +35,7 @@ type Worker struct {
 	hasRun    bool
 }
 
-type forCorvotest = core.Private[func(context.Context, *corvov1.FetchBatchJob) jobs.Trial]
+type forCorvotest = core.Private[worker.Shared]
 
 // NewWorker returns a worker that uses the client to fetch jobs. It does nothing until you call [Worker.Run].
 func NewWorker(client *Client, options ...WorkerOption) *Worker {
@@ -44,7 +43,8 @@ func NewWorker(client *Client, options ...WorkerOption) *Worker {
 	for _, option := range options {
 		option.applyToWorker(&w.o)
 	}
-	w.inner, w.forCorvotest = worker.New(client.conn, w.o.Options, w.acceptFor(nil), w.emitInternal), core.Hide(w.try)
+	w.inner = worker.New(client.conn, w.o.Options, w.acceptFor(nil), w.emitInternal)
+	w.forCorvotest = core.Hide(worker.Shared{Worker: w.inner, Try: w.try})
 	w.stepUpdates.Send, w.stepUpdates.InFlightMax = w.sendStepUpdates, 2
 	return w
 }

@@ -17,6 +17,7 @@ import (
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 type resize struct {
@@ -27,21 +28,21 @@ type resize struct {
 func (resize) Queue() string { return "resize" }
 
 func TestCallReturnsTheResult(t *testing.T) {
-	client, _ := connect(t)
+	client, _ := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.Handle(worker, func(_ context.Context, job *corvo.Job[resize]) error {
 		return job.SetResult(fmt.Sprintf("%d-%s", job.Payload.Width, job.Payload.Image))
 	})
-	start(t, worker)
+	Start(t, worker)
 	var file string
-	must(t, client.Call(within(t), resize{"cat.png", 64}, &file))
+	Must(t, client.Call(Within(t), resize{"cat.png", 64}, &file))
 	if file != "64-cat.png" {
 		t.Fatal(file)
 	}
 }
 
 func TestAHandlerEndsAJob(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	boom := errors.New("boom")
 	cases := []struct {
 		name     string
@@ -64,13 +65,13 @@ func TestAHandlerEndsAJob(t *testing.T) {
 	for i, c := range cases {
 		corvo.HandleQueue(worker, fmt.Sprint(queue, i), func(context.Context, *corvo.Job[any]) error { return c.returns() })
 	}
-	start(t, worker)
+	Start(t, worker)
 	for i, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			added, err := client.Enqueue(within(t), corvo.To(fmt.Sprint(queue, i), nil), corvo.WithMaxAttempts(2), corvo.WithBackoff(corvo.NoBackoff))
-			must(t, err)
-			job, err := client.Finished(within(t), added.ID)
-			must(t, err)
+			added, err := client.Enqueue(Within(t), corvo.To(fmt.Sprint(queue, i), nil), corvo.WithMaxAttempts(2), corvo.WithBackoff(corvo.NoBackoff))
+			Must(t, err)
+			job, err := client.Finished(Within(t), added.ID)
+			Must(t, err)
 			if job.State != c.state || job.Attempt != c.attempts {
 				t.Fatalf("%s after %d attempts: %+v", job.State, job.Attempt, job.Errors)
 			}
@@ -85,7 +86,7 @@ func TestAHandlerEndsAJob(t *testing.T) {
 }
 
 func TestSnoozeAndReleaseCostNoAttempt(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	var releases []int
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
@@ -98,9 +99,9 @@ func TestSnoozeAndReleaseCostNoAttempt(t *testing.T) {
 		}
 		return job.SetResult(job.Attempt)
 	})
-	stop := start(t, worker)
+	stop := Start(t, worker)
 	var attempt int
-	must(t, client.Call(within(t), corvo.To(queue, nil), &attempt))
+	Must(t, client.Call(Within(t), corvo.To(queue, nil), &attempt))
 	stop()
 	if attempt != 1 || !slices.Equal(releases, []int{0, 1, 2}) {
 		t.Fatal(attempt, releases)
@@ -108,7 +109,7 @@ func TestSnoozeAndReleaseCostNoAttempt(t *testing.T) {
 }
 
 func TestErrorsAreMappedToOutcomes(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	declined, broken := errors.New("declined"), errors.New("broken")
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil), corvo.WithOnError(func(err error) error {
 		return corvo.Cancel("by the worker")
@@ -124,9 +125,9 @@ func TestErrorsAreMappedToOutcomes(t *testing.T) {
 		}
 		return nil
 	}))
-	start(t, worker)
+	Start(t, worker)
 	for payload, state := range map[string]corvo.JobState{"declined": corvo.StateDead, "broken": corvo.StateCancelled} {
-		err := client.Call(within(t), corvo.To(queue, payload), nil)
+		err := client.Call(Within(t), corvo.To(queue, payload), nil)
 		if !errors.Is(err, corvo.JobFailed) || !strings.Contains(err.Error(), string(state)) {
 			t.Error(payload, err)
 		}
@@ -134,7 +135,7 @@ func TestErrorsAreMappedToOutcomes(t *testing.T) {
 }
 
 func TestMiddlewareWrapsHandlers(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	var order []string
 	for _, name := range []string{"outer", "inner"} {
@@ -148,8 +149,8 @@ func TestMiddlewareWrapsHandlers(t *testing.T) {
 		})
 	}
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error { return job.SetResult(7) })
-	stop := start(t, worker)
-	must(t, client.Call(within(t), corvo.To(queue, nil), nil))
+	stop := Start(t, worker)
+	Must(t, client.Call(Within(t), corvo.To(queue, nil), nil))
 	stop()
 	if want := []string{"outer", "inner", "inner 7", "outer 7"}; !slices.Equal(order, want) {
 		t.Fatal(order)
@@ -157,7 +158,7 @@ func TestMiddlewareWrapsHandlers(t *testing.T) {
 }
 
 func TestCheckpointAndProgress(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
 	type place struct{ Page int }
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
@@ -166,24 +167,24 @@ func TestCheckpointAndProgress(t *testing.T) {
 			return err
 		}
 		if last.Page == 0 {
-			must(t, job.Checkpoint(ctx, place{7}))
-			must(t, job.Progress(ctx, map[string]int{"percent": 40}))
+			Must(t, job.Checkpoint(ctx, place{7}))
+			Must(t, job.Progress(ctx, map[string]int{"percent": 40}))
 			return errors.New("again")
 		}
 		return job.SetResult(last.Page)
 	})
-	start(t, worker)
-	added, err := client.Enqueue(within(t), corvo.To(queue, nil), corvo.WithBackoff(corvo.NoBackoff))
-	must(t, err)
-	job, err := client.Finished(within(t), added.ID)
-	must(t, err)
+	Start(t, worker)
+	added, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithBackoff(corvo.NoBackoff))
+	Must(t, err)
+	job, err := client.Finished(Within(t), added.ID)
+	Must(t, err)
 	if string(job.Result) != "7" || string(job.Progress) != `{"percent":40}` {
 		t.Fatalf("%s %s", job.Result, job.Progress)
 	}
 }
 
 func TestCancellingAJobEndsItsContext(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	var lost atomic.Bool
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithLease(3*time.Second),
 		corvo.WithOnEvent(func(e corvo.WorkerEvent) {
@@ -198,12 +199,12 @@ func TestCancellingAJobEndsItsContext(t *testing.T) {
 		reason <- context.Cause(ctx)
 		return nil
 	})
-	stop := start(t, worker)
-	_, err := client.Enqueue(within(t), corvo.To(queue, nil))
-	must(t, err)
+	stop := Start(t, worker)
+	_, err := client.Enqueue(Within(t), corvo.To(queue, nil))
+	Must(t, err)
 	id := <-running
-	status, err := client.Cancel(within(t), id)
-	must(t, err)
+	status, err := client.Cancel(Within(t), id)
+	Must(t, err)
 	if err := <-reason; status != "cancelling" || !errors.Is(err, corvo.LeaseLost) {
 		t.Fatal(status, err)
 	}
@@ -211,13 +212,13 @@ func TestCancellingAJobEndsItsContext(t *testing.T) {
 	if !lost.Load() {
 		t.Error("no event lease_lost")
 	}
-	if job, err := client.Job(within(t), id); err != nil || job.State != corvo.StateCancelled {
+	if job, err := client.Job(Within(t), id); err != nil || job.State != corvo.StateCancelled {
 		t.Fatal(job, err)
 	}
 }
 
 func TestAHandlerTimeoutFailsTheAttempt(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
 	free := make(chan struct{})
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
@@ -228,11 +229,11 @@ func TestAHandlerTimeoutFailsTheAttempt(t *testing.T) {
 		<-free
 		return nil
 	}, corvo.WithHandlerTimeout(30*time.Millisecond))
-	stop := start(t, worker)
-	added, err := client.Enqueue(within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
-	must(t, err)
-	job, err := client.Finished(within(t), added.ID)
-	must(t, err)
+	stop := Start(t, worker)
+	added, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
+	Must(t, err)
+	job, err := client.Finished(Within(t), added.ID)
+	Must(t, err)
 	if job.State != corvo.StateDead || !strings.Contains(job.Errors[0].Error, "did not finish within its time limit of 30ms") {
 		t.Fatalf("%+v", job)
 	}
@@ -241,7 +242,7 @@ func TestAHandlerTimeoutFailsTheAttempt(t *testing.T) {
 }
 
 func TestOnErrorDecidesAboutAHandlerTimeout(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil),
 		corvo.WithOnError(func(err error) error {
 			if errors.Is(err, corvo.Timeout) {
@@ -253,17 +254,17 @@ func TestOnErrorDecidesAboutAHandlerTimeout(t *testing.T) {
 		<-ctx.Done()
 		return nil
 	}, corvo.WithHandlerTimeout(30*time.Millisecond))
-	stop := start(t, worker)
+	stop := Start(t, worker)
 	defer stop()
-	added, err := client.Enqueue(within(t), corvo.To(queue, nil))
-	must(t, err)
-	if job, err := client.Finished(within(t), added.ID); err != nil || job.State != corvo.StateCancelled {
+	added, err := client.Enqueue(Within(t), corvo.To(queue, nil))
+	Must(t, err)
+	if job, err := client.Finished(Within(t), added.ID); err != nil || job.State != corvo.StateCancelled {
 		t.Fatalf("%+v %v", job, err)
 	}
 }
 
 func TestShutdownReleasesWhatStillRuns(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	var events sync.Map
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithShutdownTimeout(50*time.Millisecond),
 		corvo.WithOnEvent(func(e corvo.WorkerEvent) { events.Store(e.Type, true) }))
@@ -277,14 +278,14 @@ func TestShutdownReleasesWhatStillRuns(t *testing.T) {
 		}
 		return errors.Join(job.Checkpoint(ctx, map[string]int{"page": 3}), ctx.Err())
 	})
-	stop := start(t, worker)
-	_, err := client.EnqueueMany(within(t), corvo.Add(corvo.To(queue, "polite")), corvo.Add(corvo.To(queue, "stubborn")))
-	must(t, err)
+	stop := Start(t, worker)
+	_, err := client.EnqueueMany(Within(t), corvo.Add(corvo.To(queue, "polite")), corvo.Add(corvo.To(queue, "stubborn")))
+	Must(t, err)
 	ids := []string{<-running, <-running}
 	stop()
 	for _, id := range ids {
-		job, err := client.Job(within(t), id)
-		must(t, err)
+		job, err := client.Job(Within(t), id)
+		Must(t, err)
 		if job.State != corvo.StatePending || job.Attempt != 0 || job.Releases != 1 || len(job.Errors) != 0 {
 			t.Errorf("%+v", job)
 		}
@@ -300,14 +301,14 @@ func TestShutdownReleasesWhatStillRuns(t *testing.T) {
 }
 
 func TestNoGoroutineStaysAfterRun(t *testing.T) {
-	_, queue := connect(t)
+	_, queue := Connect(t)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGUSR1) // the first call starts a goroutine of the runtime
 	before := runtime.NumGoroutine()
-	client, _ := connect(t)
+	client, _ := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithHealth("127.0.0.1:0"))
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error { return nil })
-	stop := start(t, worker)
-	must(t, client.Call(within(t), corvo.To(queue, nil), nil))
+	stop := Start(t, worker)
+	Must(t, client.Call(Within(t), corvo.To(queue, nil), nil))
 	stop()
 	client.Close()
 	for range 500 {
@@ -321,15 +322,15 @@ func TestNoGoroutineStaysAfterRun(t *testing.T) {
 }
 
 func TestRunRefuses(t *testing.T) {
-	client, queue := connect(t)
-	if err := corvo.NewWorker(client).Run(within(t)); err == nil || !strings.Contains(err.Error(), "has no handlers") {
+	client, queue := Connect(t)
+	if err := corvo.NewWorker(client).Run(Within(t)); err == nil || !strings.Contains(err.Error(), "has no handlers") {
 		t.Error(err)
 	}
 	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error { return nil })
 	worker.Stop()
-	must(t, worker.Run(within(t)))
-	if err := worker.Run(within(t)); err == nil || !strings.Contains(err.Error(), "can run only once") {
+	Must(t, worker.Run(Within(t)))
+	if err := worker.Run(Within(t)); err == nil || !strings.Contains(err.Error(), "can run only once") {
 		t.Error(err)
 	}
 	for name, call := range map[string]func(){
@@ -355,7 +356,7 @@ type book struct{ Pages int }
 func (book) Queue() string { return "books" }
 
 func TestAStepCompletesTheJobAndEnqueuesItsChildren(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[book]) error {
 		var pages []corvo.NewJob
@@ -365,13 +366,13 @@ func TestAStepCompletesTheJobAndEnqueuesItsChildren(t *testing.T) {
 		_, err := job.Commit(ctx, corvo.Commit{Result: len(pages), Jobs: pages})
 		return err
 	})
-	start(t, worker)
-	added, err := client.Enqueue(within(t), book{Pages: 3})
-	must(t, err)
-	job, err := client.Finished(within(t), added.ID)
-	must(t, err)
-	children, err := admin.New(caughtUp(t, client)).Batches.Children(within(t), added.ID, admin.ChildrenOptions{})
-	must(t, err)
+	Start(t, worker)
+	added, err := client.Enqueue(Within(t), book{Pages: 3})
+	Must(t, err)
+	job, err := client.Finished(Within(t), added.ID)
+	Must(t, err)
+	children, err := admin.New(CaughtUp(t, client)).Batches.Children(Within(t), added.ID, admin.ChildrenOptions{})
+	Must(t, err)
 	if string(job.Result) != "3" || children.Total != 3 {
 		t.Fatal(job, children)
 	}

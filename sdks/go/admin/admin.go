@@ -19,6 +19,7 @@ import (
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/enqueue"
 	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 )
@@ -35,7 +36,7 @@ func New(client *corvo.Client) *Client {
 
 // connection holds the private fields of the generated [Client].
 type connection struct {
-	shared transport.Shared[corvo.CallOption]
+	shared enqueue.Shared[corvo.CallOption]
 	rpc    stubs
 }
 

@@ -74,7 +74,7 @@ func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script 
 		t.Fatal(err)
 	}
 	job, before := r.begin(enqueued.ID, script)
-	try := core.Reveal(worker)
+	try := core.Reveal(worker).Try
 	attempt := try(t.Context(), job)
 	if attempt.Outcome == "" {
 		t.Fatal(attempt.Err)

@@ -12,7 +12,6 @@ import (
 	"connectrpc.com/connect"
 	"corvo.dev/corvo/gen/go/corvo/v1/corvov1connect"
 	"corvo.dev/corvo/internal/core"
-	"google.golang.org/protobuf/proto"
 )
 
 // Options are those of corvo.Connect, which explains and checks them.
@@ -52,17 +51,6 @@ type Client struct {
 	connector *connector
 	servers   *servers
 	end       context.CancelCauseFunc
-}
-
-// Shared is what a corvo.Client shares with this module's other packages. Option is corvo.CallOption.
-type Shared[Option any] struct {
-	*Client
-	// Prepare applies a call's options and the client's read mode to a request.
-	Prepare func(request proto.Message, options []Option) error
-	// Public converts an error of an internal package to the types of package corvo.
-	Public func(error) error
-	// ValidateOnly is true for a client that makes dry runs.
-	ValidateOnly bool
 }
 
 // MessageBytesMax is the longest message that a server reads.

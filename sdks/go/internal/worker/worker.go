@@ -19,6 +19,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/transport"
 )
 
@@ -77,6 +78,13 @@ type Worker struct {
 	loopState
 	slotState
 	prefetch prefetcher
+}
+
+// Shared is what a corvo.Worker shares with this module's tests and with package corvotest.
+type Shared struct {
+	*Worker
+	// Try runs one attempt as for a fetched job, but does not report it to the server.
+	Try func(context.Context, *corvov1.FetchBatchJob) jobs.Trial
 }
 
 // New returns a worker without queues. The function unhandled accepts a job whose queue has no handler.

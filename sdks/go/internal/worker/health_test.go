@@ -1,4 +1,4 @@
-package corvo_test
+package worker_test
 
 import (
 	"context"
@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // freeAddress returns an address that is not in use.
 func freeAddress(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	Must(t, err)
 	defer listener.Close()
 	return listener.Addr().String()
 }
@@ -45,14 +46,14 @@ func expectProbe(t *testing.T, address, path string, wanted int, lines ...string
 }
 
 func TestProbesAndMetricsAreServedWhileAWorkerRuns(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	for n := range 4 {
-		_, err := client.Enqueue(within(t), corvo.To(queue, n))
-		must(t, err)
+		_, err := client.Enqueue(Within(t), corvo.To(queue, n))
+		Must(t, err)
 	}
-	var events counts
+	var events Counts
 	address := freeAddress(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.option(),
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.Option(),
 		corvo.WithConcurrency(2), corvo.WithPrefetch(2))
 	finish := make(chan struct{})
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
@@ -61,9 +62,9 @@ func TestProbesAndMetricsAreServedWhileAWorkerRuns(t *testing.T) {
 		}
 		return nil
 	})
-	stop := start(t, worker)
-	events.reach(t, corvo.EventAcked, 1)
-	events.reach(t, corvo.EventStarted, 3)
+	stop := Start(t, worker)
+	events.Reach(t, corvo.EventAcked, 1)
+	events.Reach(t, corvo.EventStarted, 3)
 	expectProbe(t, address, "/livez", http.StatusOK)
 	expectProbe(t, address, "/readyz", http.StatusOK)
 	expectProbe(t, address, "/metrics", http.StatusOK,
@@ -77,22 +78,22 @@ func TestProbesAndMetricsAreServedWhileAWorkerRuns(t *testing.T) {
 }
 
 func TestAWorkerWithoutAServerIsAliveButNotReady(t *testing.T) {
-	var events counts
+	var events Counts
 	address := freeAddress(t)
-	worker := corvo.NewWorker(connectTo(t, "http://127.0.0.1:1"),
-		corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.option())
+	worker := corvo.NewWorker(ConnectTo(t, "http://127.0.0.1:1"),
+		corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.Option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
-	start(t, worker)
-	events.reach(t, corvo.EventConnectionLost, 1)
+	Start(t, worker)
+	events.Reach(t, corvo.EventConnectionLost, 1)
 	expectProbe(t, address, "/livez", http.StatusOK)
 	expectProbe(t, address, "/readyz", http.StatusServiceUnavailable)
 }
 
 func TestStuckHandlersLoseTheirSlotsAndFailLivez(t *testing.T) {
-	client, queue := connect(t)
-	var events counts
+	client, queue := Connect(t)
+	var events Counts
 	address := freeAddress(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.option(),
+	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.Option(),
 		corvo.WithConcurrency(2), corvo.WithStuckGrace(time.Millisecond))
 	free := make(chan struct{})
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error {
@@ -100,14 +101,14 @@ func TestStuckHandlersLoseTheirSlotsAndFailLivez(t *testing.T) {
 		return nil
 	}, corvo.WithHandlerTimeout(time.Millisecond))
 	corvo.HandleQueue(worker, queue+"-other", func(context.Context, *corvo.Job[any]) error { return nil })
-	start(t, worker)
+	Start(t, worker)
 	defer close(free)
 	for n, status := range []int{http.StatusOK, http.StatusServiceUnavailable} {
-		_, err := client.Enqueue(within(t), corvo.To(queue, n), corvo.WithMaxAttempts(1))
-		must(t, err)
-		events.reach(t, corvo.EventStuck, n+1)
+		_, err := client.Enqueue(Within(t), corvo.To(queue, n), corvo.WithMaxAttempts(1))
+		Must(t, err)
+		events.Reach(t, corvo.EventStuck, n+1)
 		expectProbe(t, address, "/livez", status)
 	}
 	expectProbe(t, address, "/metrics", http.StatusOK, "corvo_worker_stuck 2", "corvo_worker_running 0")
-	must(t, client.Call(within(t), corvo.To(queue+"-other", nil), nil))
+	Must(t, client.Call(Within(t), corvo.To(queue+"-other", nil), nil))
 }

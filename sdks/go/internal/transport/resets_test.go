@@ -1,4 +1,4 @@
-package corvo_test
+package transport_test
 
 import (
 	"context"
@@ -9,10 +9,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // Types of frames and error codes of HTTP/2 (RFC 9113).
@@ -35,7 +38,7 @@ func h2OK(stream uint32) []byte {
 // serveFrames answers the first request of a connection with frames that no library writes, and ends the connection.
 func serveFrames(t *testing.T, answer func(stream uint32) []byte) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	Must(t, err)
 	t.Cleanup(func() { listener.Close() })
 	go func() {
 		peer, err := listener.Accept()
@@ -67,7 +70,7 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 		h2c := &http.Transport{Protocols: new(http.Protocols)}
 		h2c.Protocols.SetUnencryptedHTTP2(true)
 		t.Cleanup(h2c.CloseIdleConnections)
-		return connectTo(t, url, tries, corvo.WithRoundTripper(h2c), corvo.WithTransport(corvo.TransportHTTP1))
+		return SkipVersionCheck(ConnectTo(t, url, tries, corvo.WithRoundTripper(h2c), corvo.WithTransport(corvo.TransportHTTP1)))
 	}
 	for name, answer := range map[string]func(uint32) []byte{
 		"ENHANCE_YOUR_CALM":      func(s uint32) []byte { return reset(s, h2EnhanceYourCalm) },
@@ -78,14 +81,14 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 		"200, end of connection": h2OK,
 	} {
 		for call, do := range map[string]func(*corvo.Client) error{
-			"Enqueue": func(c *corvo.Client) error { _, err := c.Enqueue(within(t), corvo.To("q", 1)); return err },
+			"Enqueue": func(c *corvo.Client) error { _, err := c.Enqueue(Within(t), corvo.To("q", 1)); return err },
 			"EnqueueMany": func(c *corvo.Client) error {
-				_, err := c.EnqueueMany(within(t), corvo.Add(corvo.To("q", 1)))
+				_, err := c.EnqueueMany(Within(t), corvo.Add(corvo.To("q", 1)))
 				return err
 			},
-			"Delete": func(c *corvo.Client) error { return c.Delete(within(t), "job_1") },
+			"Delete": func(c *corvo.Client) error { return c.Delete(Within(t), "job_1") },
 		} {
-			err := do(connectTo(t, serveFrames(t, answer), corvo.WithTries(1)).SkipVersionCheck())
+			err := do(connectTo(t, serveFrames(t, answer), corvo.WithTries(1)))
 			if e := new(corvo.Error); !errors.As(err, &e) || e.Reason != corvo.Unavailable || !e.OutcomeUnknown() {
 				t.Errorf("%s, %s: %s, %v", name, call, e.Reason, err)
 			}
@@ -93,10 +96,10 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 	}
 	// The same head with an end is a success, so the cases above fail by their resets.
 	whole := func(s uint32) []byte { return slices.Concat(h2OK(s), h2Frame(h2Data, 1, s)) }
-	must(t, connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).Delete(within(t), "job_1"))
+	Must(t, connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).Delete(Within(t), "job_1"))
 	// Not for an enqueue, whose response is never empty.
-	_, one := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).SkipVersionCheck().Enqueue(within(t), corvo.To("q", 1))
-	_, many := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).SkipVersionCheck().EnqueueMany(within(t), corvo.Add(corvo.To("q", 1)))
+	_, one := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).Enqueue(Within(t), corvo.To("q", 1))
+	_, many := connectTo(t, serveFrames(t, whole), corvo.WithTries(1)).EnqueueMany(Within(t), corvo.Add(corvo.To("q", 1)))
 	for _, err := range []error{one, many} {
 		if e := new(corvo.Error); !errors.As(err, &e) || !e.OutcomeUnknown() {
 			t.Error("an empty response:", err)
@@ -105,8 +108,8 @@ func TestAResetIsNeitherASuccessNorARefusal(t *testing.T) {
 }
 
 func TestAMissingServerIsNamed(t *testing.T) {
-	client := connectTo(t, "http://127.0.0.1:1/queue", corvo.WithTries(1))
-	_, ofCall := client.Enqueue(within(t), corvo.To("q", 1))
+	client := ConnectTo(t, "http://127.0.0.1:1/queue", corvo.WithTries(1))
+	_, ofCall := client.Enqueue(Within(t), corvo.To("q", 1))
 	ofWorker := make(chan error, 100)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 		if e.During == "fetch" {
@@ -114,9 +117,9 @@ func TestAMissingServerIsNamed(t *testing.T) {
 		}
 	}))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
-	start(t, worker)
+	Start(t, worker)
 	const wanted = "corvo: cannot connect to the server at http://127.0.0.1:1/queue: dial tcp 127.0.0.1:1: connect: connection refused"
-	for _, err := range []error{ofCall, receive(t, ofWorker)} {
+	for _, err := range []error{ofCall, Receive(t, ofWorker)} {
 		if !errors.Is(err, corvo.Unavailable) || err.Error() != wanted {
 			t.Error(err)
 		}
@@ -126,9 +129,23 @@ func TestAMissingServerIsNamed(t *testing.T) {
 func TestWithoutAConfiguredServerTheErrorSaysHowToStartOne(t *testing.T) {
 	t.Setenv("CORVO_SERVER", "")
 	client, err := corvo.Connect(corvo.WithRoundTripper(lostHost{name: "localhost:8080"}), corvo.WithTries(1))
-	must(t, err)
+	Must(t, err)
 	defer client.Close()
-	if _, err := admin.New(client).ServerInfo(within(t)); err == nil || !strings.Contains(err.Error(), `start one with "corvo dev"`) {
+	if _, err := admin.New(client).ServerInfo(Within(t)); err == nil || !strings.Contains(err.Error(), `start one with "corvo dev"`) {
 		t.Error(err)
+	}
+}
+
+func TestACallIsTriedThirtyTimesByDefault(t *testing.T) {
+	var tries atomic.Int32
+	unavailable := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, "/GetServerInfo") {
+			tries.Add(1)
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+	})
+	client := ConnectToHandler(t, unavailable, corvo.WithRetryWait(time.Millisecond, time.Millisecond))
+	if _, err := admin.New(client).ServerInfo(t.Context()); err == nil || tries.Load() != 30 {
+		t.Fatalf("%d tries ended with %v", tries.Load(), err)
 	}
 }

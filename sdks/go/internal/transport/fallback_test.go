@@ -1,4 +1,4 @@
-package corvo_test
+package transport_test
 
 import (
 	"context"
@@ -6,39 +6,13 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
 
 	"corvo.dev/corvo"
-	"corvo.dev/corvo/internal/servertest"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
-
-// sharedServer passes unary calls on to the shared server, over HTTP/1.1.
-func sharedServer(t *testing.T) http.Handler {
-	target, err := url.Parse(servertest.Shared(t).URL)
-	must(t, err)
-	return &httputil.ReverseProxy{
-		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(target) },
-		// The last fetch of a worker is broken off, which is not worth a line in the log.
-		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
-	}
-}
-
-// limitingProxy is sharedServer with a limit for the size of requests.
-func limitingProxy(t *testing.T, bytesMax int64) http.Handler {
-	server := sharedServer(t)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ContentLength <= bytesMax {
-			server.ServeHTTP(w, r)
-			return
-		}
-		_, _ = io.Copy(io.Discard, r.Body)
-		http.Error(w, "too large", http.StatusRequestEntityTooLarge)
-	})
-}
 
 func TestCallsReplaceStreamsThatAProxyBreaks(t *testing.T) {
 	for name, refuse := range map[string]http.HandlerFunc{
@@ -51,9 +25,9 @@ func TestCallsReplaceStreamsThatAProxyBreaks(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := sharedServer(t)
-			expectWork(t, connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if isStream(r) {
+			server := SharedServer(t)
+			expectWork(t, ConnectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if IsStream(r) {
 					refuse(w, r)
 				} else {
 					server.ServeHTTP(w, r)
@@ -65,9 +39,9 @@ func TestCallsReplaceStreamsThatAProxyBreaks(t *testing.T) {
 
 func TestTheTransportHTTP1UsesNothingElse(t *testing.T) {
 	t.Setenv("CORVO_TRANSPORT", "http1")
-	server := sharedServer(t)
-	expectWork(t, connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ProtoMajor != 1 || isStream(r) {
+	server := SharedServer(t)
+	expectWork(t, ConnectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor != 1 || IsStream(r) {
 			t.Error(r.Proto, r.URL.Path, r.Header)
 		}
 		server.ServeHTTP(w, r)
@@ -75,9 +49,9 @@ func TestTheTransportHTTP1UsesNothingElse(t *testing.T) {
 }
 
 func TestRequestsGoThroughTheProxyOfTheEnvironment(t *testing.T) {
-	t.Setenv("http_proxy", listen(t, sharedServer(t)))
+	t.Setenv("http_proxy", Listen(t, SharedServer(t)))
 	t.Setenv("no_proxy", "other.invalid")
-	expectWork(t, connectTo(t, "http://corvo.invalid:8080", corvo.WithTries(1)))
+	expectWork(t, ConnectTo(t, "http://corvo.invalid:8080", corvo.WithTries(1)))
 }
 
 func TestAnIPv6AddressWithAPath(t *testing.T) {
@@ -85,24 +59,24 @@ func TestAnIPv6AddressWithAPath(t *testing.T) {
 	if err != nil {
 		t.Skip("this machine has no IPv6:", err)
 	}
-	server := &http.Server{Handler: http.StripPrefix("/jobs", sharedServer(t))}
+	server := &http.Server{Handler: http.StripPrefix("/jobs", SharedServer(t))}
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
-	expectWork(t, connectTo(t, "http://"+listener.Addr().String()+"/jobs/", corvo.WithTries(1)))
+	expectWork(t, ConnectTo(t, "http://"+listener.Addr().String()+"/jobs/", corvo.WithTries(1)))
 }
 
 // expectWork expects that a producer and a worker with this client get jobs done.
 func expectWork(t *testing.T, client *corvo.Client) {
 	t.Helper()
-	queue := queueName(t)
+	queue := QueueName(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(2 * job.Payload)
 	})
-	start(t, worker)
+	Start(t, worker)
 	for n := range 3 {
 		var result int
-		must(t, client.Call(within(t), corvo.To(queue, n), &result, corvo.WithMaxAttempts(1)))
+		Must(t, client.Call(Within(t), corvo.To(queue, n), &result, corvo.WithMaxAttempts(1)))
 		if result != 2*n {
 			t.Errorf("%d gives %d", n, result)
 		}
@@ -127,16 +101,16 @@ func (b *limitedBody) Read(into []byte) (int, error) {
 
 func TestAStreamIsReplacedBeforeItCarriesOneMiB(t *testing.T) {
 	var streams atomic.Int64
-	server := fakeHandler(func(*frame) *frameAnswer { return added("job") })
-	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isStream(r) {
+	server := FakeHandler(func(*Frame) *FrameAnswer { return Added("job") })
+	client := ConnectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if IsStream(r) {
 			streams.Add(1)
 			r.Body = &limitedBody{ReadCloser: r.Body, t: t}
 		}
 		server.ServeHTTP(w, r)
 	}))
-	for ctx := within(t); streams.Load() < 3; {
+	for ctx := Within(t); streams.Load() < 3; {
 		_, err := client.Enqueue(ctx, corvo.To("q", strings.Repeat("x", 100_000)))
-		must(t, err)
+		Must(t, err)
 	}
 }

@@ -1,6 +1,6 @@
 package enqueue
 
-// This file lets the tests of package corvo take the clock out of enqueuing and waiting.
+// This file lets tests take the clock out of enqueuing and waiting.
 
 import "time"
 

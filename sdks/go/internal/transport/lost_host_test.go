@@ -1,4 +1,4 @@
-package corvo_test
+package transport_test
 
 import (
 	"net"
@@ -9,6 +9,7 @@ import (
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/internal/servertest"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // lostHost is a network in which one host does not answer at all.
@@ -30,7 +31,7 @@ func TestAHostThatIsGoneIsLeft(t *testing.T) {
 	others.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(others.CloseIdleConnections)
 	network := corvo.WithRoundTripper(lostHost{"127.0.0.1:1", others})
-	client := connectTo(t, "http://127.0.0.1:1,"+servertest.Shared(t).URL, network, corvo.WithTimeout(20*time.Second))
+	client := ConnectTo(t, "http://127.0.0.1:1,"+servertest.Shared(t).URL, network, corvo.WithTimeout(20*time.Second))
 	_, err := admin.New(client).ServerInfo(t.Context())
-	must(t, err)
+	Must(t, err)
 }

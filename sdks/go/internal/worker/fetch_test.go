@@ -1,4 +1,4 @@
-package corvo_test
+package worker_test
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/core"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 	inner "corvo.dev/corvo/internal/worker"
 )
 
@@ -21,7 +23,7 @@ type backlog struct {
 	granted atomic.Int64
 }
 
-func (b *backlog) grant(f *frame) *frameAnswer {
+func (b *backlog) grant(f *Frame) *FrameAnswer {
 	var numbers []uint64
 	for len(numbers) < int(f.FetchCount) && b.taken() < b.jobs {
 		numbers = append(numbers, uint64(b.granted.Add(1)))
@@ -29,14 +31,14 @@ func (b *backlog) grant(f *frame) *frameAnswer {
 	if numbers == nil {
 		return nil
 	}
-	return leased(numbers...)
+	return Leased(numbers...)
 }
 
 func (b *backlog) taken() int { return int(b.granted.Load()) }
 
 // serve acknowledges and fetches like a real server. It sends each frame with a fetch to a channel, if there is one.
-func (b *backlog) serve(fetches chan<- *frame) func(*frame) *frameAnswer {
-	return func(f *frame) *frameAnswer {
+func (b *backlog) serve(fetches chan<- *Frame) func(*Frame) *FrameAnswer {
+	return func(f *Frame) *FrameAnswer {
 		if f.FetchCount > 0 && fetches != nil {
 			fetches <- f
 		}
@@ -44,7 +46,7 @@ func (b *backlog) serve(fetches chan<- *frame) func(*frame) *frameAnswer {
 		if len(f.Acks) == 0 {
 			return jobs
 		}
-		answer := acked(f)
+		answer := Acked(f)
 		answer.Jobs = jobs.GetJobs()
 		return answer
 	}
@@ -52,7 +54,7 @@ func (b *backlog) serve(fetches chan<- *frame) func(*frame) *frameAnswer {
 
 func awaitState(t *testing.T, worker *corvo.Worker, what string, holds func(inner.State) bool) {
 	t.Helper()
-	if !worker.Inner().AwaitState(within(t), holds) {
+	if !core.Reveal(worker).AwaitState(Within(t), holds) {
 		t.Fatal("timed out: ", what)
 	}
 }
@@ -64,28 +66,28 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			jobs, through := &backlog{jobs: c.jobs}, make(chan struct{})
-			var finished changes
+			var finished Changes
 			var handled atomic.Int64
-			client := connectToFake(t, func(f *frame) *frameAnswer {
+			client := ConnectToFake(t, func(f *Frame) *FrameAnswer {
 				if len(f.Acks) > 0 {
 					<-through
-					return acked(f)
+					return Acked(f)
 				}
-				finished.await(t, "the jobs have run", func() bool { return int(handled.Load()) == jobs.taken() })
+				finished.Await(t, "the jobs have run", func() bool { return int(handled.Load()) == jobs.taken() })
 				f.FetchCount = int32(c.perFetch) // fewer than the free slots, so the worker keeps long-polling
 				return jobs.grant(f)
 			})
-			var events counts
-			worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(1000), events.option())
+			var events Counts
+			worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(1000), events.Option())
 			corvo.HandleQueue(worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
-				defer finished.tell()
+				defer finished.Tell()
 				defer handled.Add(1)
 				return job.SetResult(strings.Repeat("x", c.bytes))
 			})
-			start(t, worker)
+			Start(t, worker)
 			letThrough := sync.OnceFunc(func() { close(through) })
 			defer letThrough()
-			events.reach(t, corvo.EventStarted, c.bound)
+			events.Reach(t, corvo.EventStarted, c.bound)
 			awaitState(t, worker, "the worker stops fetching", func(s inner.State) bool {
 				return s.Polls == 0 || jobs.taken() == c.jobs
 			})
@@ -93,7 +95,7 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 				t.Errorf("%d jobs were fetched without an acknowledgement", granted)
 			}
 			letThrough()
-			events.reach(t, corvo.EventAcked, c.jobs)
+			events.Reach(t, corvo.EventAcked, c.jobs)
 		})
 	}
 }
@@ -101,7 +103,7 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 // steppedWorker runs a worker whose handlers report their job's fence and return when the test says so.
 type steppedWorker struct {
 	*corvo.Worker
-	events  counts
+	events  Counts
 	started chan uint64
 	finish  chan struct{}
 	// handlerTime replaces the worker's measurement before a handler returns.
@@ -110,30 +112,30 @@ type steppedWorker struct {
 
 func startStepped(t *testing.T, client *corvo.Client, options ...corvo.WorkerOption) *steppedWorker {
 	w := &steppedWorker{started: make(chan uint64, 1000), finish: make(chan struct{})}
-	w.Worker = corvo.NewWorker(client, append(options, corvo.WithShutdownSignals(false), w.events.option())...)
+	w.Worker = corvo.NewWorker(client, append(options, corvo.WithShutdownSignals(false), w.events.Option())...)
 	corvo.HandleQueue(w.Worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
 		w.started <- job.Fence
 		select {
 		case <-w.finish:
-			w.Inner().AssumeHandlerTime(w.handlerTime)
+			core.Reveal(w.Worker).AssumeHandlerTime(w.handlerTime)
 		case <-t.Context().Done():
 		}
 		return nil
 	})
-	start(t, w.Worker)
+	Start(t, w.Worker)
 	return w
 }
 
-func expectFetch(t *testing.T, fetches <-chan *frame, acks int, count int32, free uint32) {
+func expectFetch(t *testing.T, fetches <-chan *Frame, acks int, count int32, free uint32) {
 	t.Helper()
-	if f := receive(t, fetches); len(f.Acks) != acks || f.FetchCount != count || f.FreeSlots == nil || *f.FreeSlots != free {
+	if f := Receive(t, fetches); len(f.Acks) != acks || f.FetchCount != count || f.FreeSlots == nil || *f.FreeSlots != free {
 		t.Fatalf("the frame is %v, but should have %d acks and fetch %d jobs for %d free slots", f, acks, count, free)
 	}
 }
 
 func TestAFixedNumberOfJobsWaitsForASlotAndIsReleasedOnShutdown(t *testing.T) {
-	fetches := make(chan *frame, 100)
-	w := startStepped(t, connectToFake(t, (&backlog{jobs: 10}).serve(fetches)), corvo.WithConcurrency(2), corvo.WithPrefetch(3))
+	fetches := make(chan *Frame, 100)
+	w := startStepped(t, ConnectToFake(t, (&backlog{jobs: 10}).serve(fetches)), corvo.WithConcurrency(2), corvo.WithPrefetch(3))
 	full := func(s inner.State) bool { return s.Running == 2 && s.Waiting == 3 }
 	expectFetch(t, fetches, 0, 5, 2)
 	awaitState(t, w.Worker, "2 jobs run and 3 wait", full)
@@ -141,17 +143,17 @@ func TestAFixedNumberOfJobsWaitsForASlotAndIsReleasedOnShutdown(t *testing.T) {
 	expectFetch(t, fetches, 1, 1, 0)
 	awaitState(t, w.Worker, "2 jobs run and 3 wait again", full)
 	w.Stop()
-	w.events.reach(t, corvo.EventReleased, 3) // while both handlers still run
+	w.events.Reach(t, corvo.EventReleased, 3) // while both handlers still run
 	w.finish <- struct{}{}
-	w.events.reach(t, corvo.EventAcked, 2)
-	if started := w.events.get(corvo.EventStarted); started != 3 {
+	w.events.Reach(t, corvo.EventAcked, 2)
+	if started := w.events.Get(corvo.EventStarted); started != 3 {
 		t.Error(started, "jobs have started")
 	}
 }
 
 func TestSlowHandlersGetOneJobForEachAcknowledgement(t *testing.T) {
-	fetches := make(chan *frame, 100)
-	w := startStepped(t, connectToFake(t, (&backlog{jobs: 10}).serve(fetches)), corvo.WithConcurrency(1))
+	fetches := make(chan *Frame, 100)
+	w := startStepped(t, ConnectToFake(t, (&backlog{jobs: 10}).serve(fetches)), corvo.WithConcurrency(1))
 	w.handlerTime = time.Second
 	expectFetch(t, fetches, 0, 1, 1)
 	for range 3 {
@@ -162,51 +164,51 @@ func TestSlowHandlersGetOneJobForEachAcknowledgement(t *testing.T) {
 
 func TestJobsAreFetchedAheadOfFastHandlersAndReleasedIfTheyWait(t *testing.T) {
 	jobs := &backlog{jobs: 1000}
-	w := startStepped(t, connectToFake(t, jobs.serve(nil)), corvo.WithConcurrency(1))
+	w := startStepped(t, ConnectToFake(t, jobs.serve(nil)), corvo.WithConcurrency(1))
 	w.finish <- struct{}{} // even the longest measurement leaves the average below the window
-	receive(t, w.started)
-	receive(t, w.started)
+	Receive(t, w.started)
+	Receive(t, w.started)
 	ahead := jobs.taken() - 2
 	if ahead < 1 || ahead > 100 {
 		t.Fatal(ahead, "jobs were fetched ahead")
 	}
-	w.events.reach(t, corvo.EventReleased, ahead)
+	w.events.Reach(t, corvo.EventReleased, ahead)
 }
 
 func TestAJobThatMustStartNowGoesFirstAndEndsPrefetching(t *testing.T) {
-	fetches := make(chan *frame, 100)
+	fetches := make(chan *Frame, 100)
 	var polled atomic.Bool
-	client := connectToFake(t, func(f *frame) *frameAnswer {
+	client := ConnectToFake(t, func(f *Frame) *FrameAnswer {
 		if len(f.Acks) > 0 {
 			fetches <- f
-			return acked(f)
+			return Acked(f)
 		}
 		if polled.Swap(true) {
 			return nil
 		}
-		answer := leased(1, 2, 3)
+		answer := Leased(1, 2, 3)
 		answer.Jobs[1].StartNow, answer.Jobs[2].StartNow = true, true
 		return answer
 	})
 	w := startStepped(t, client, corvo.WithConcurrency(1), corvo.WithPrefetch(10))
-	w.events.reach(t, corvo.EventReleased, 1)
+	w.events.Reach(t, corvo.EventReleased, 1)
 	for _, fence := range []uint64{2, 1} {
-		if started := receive(t, w.started); started != fence {
+		if started := Receive(t, w.started); started != fence {
 			t.Fatalf("job %d has started, not job %d", started, fence)
 		}
 		w.finish <- struct{}{}
-		if f := receive(t, fetches); f.FetchCount != int32(f.GetFreeSlots()) {
+		if f := Receive(t, fetches); f.FetchCount != int32(f.GetFreeSlots()) {
 			t.Error("it fetches ahead:", f)
 		}
 	}
 }
 
 func TestAHandlerThatIsAddedLaterDoesNotWaitForTheLongPoll(t *testing.T) {
-	polls := make(chan *frame, 100)
-	w := startStepped(t, connectToFake(t, new(backlog).serve(polls)))
-	receive(t, polls) // is never answered
+	polls := make(chan *Frame, 100)
+	w := startStepped(t, ConnectToFake(t, new(backlog).serve(polls)))
+	Receive(t, polls) // is never answered
 	corvo.HandleQueue(w.Worker, "late", func(context.Context, *corvo.Job[any]) error { return nil })
-	if f := receive(t, polls); !slices.Contains(f.Queues, "late") {
+	if f := Receive(t, polls); !slices.Contains(f.Queues, "late") {
 		t.Error(f)
 	}
 }
@@ -220,10 +222,10 @@ func TestTheOrderOfQueues(t *testing.T) {
 		"strict": {[]corvo.WorkerOption{corvo.WithStrictOrder()}, []string{"z", "z", "z", "a", "a", "a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			client, prefix := connect(t)
+			client, prefix := Connect(t)
 			for _, queue := range []string{"a", "a", "a", "z", "z", "z"} {
-				_, err := client.Enqueue(within(t), corvo.To(prefix+queue, queue))
-				must(t, err)
+				_, err := client.Enqueue(Within(t), corvo.To(prefix+queue, queue))
+				Must(t, err)
 			}
 			worker := corvo.NewWorker(client, append(c.options, corvo.WithShutdownSignals(false), corvo.WithConcurrency(1))...)
 			handled := make(chan string, len(c.wanted))
@@ -233,10 +235,10 @@ func TestTheOrderOfQueues(t *testing.T) {
 					return nil
 				})
 			}
-			start(t, worker)
+			Start(t, worker)
 			var order []string
 			for range c.wanted {
-				order = append(order, receive(t, handled))
+				order = append(order, Receive(t, handled))
 			}
 			if !slices.Equal(order, c.wanted) {
 				t.Error(order)
@@ -247,7 +249,7 @@ func TestTheOrderOfQueues(t *testing.T) {
 
 func TestFetchWithoutWaitGivesASlowServerMoreTime(t *testing.T) {
 	t.Parallel()
-	client := connectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	client := ConnectToHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if ms, _ := strconv.Atoi(r.Header.Get("Connect-Timeout-Ms")); ms >= 500 {
 			w.Header().Set("Content-Type", "application/proto")
 			return
@@ -256,6 +258,6 @@ func TestFetchWithoutWaitGivesASlowServerMoreTime(t *testing.T) {
 		w.WriteHeader(http.StatusGatewayTimeout)
 		_, _ = w.Write([]byte(`{"code":"deadline_exceeded"}`))
 	}))
-	_, err := client.Fetch(within(t), corvo.FetchOptions{Queues: []string{"q"}, Wait: -1})
-	must(t, err)
+	_, err := client.Fetch(Within(t), corvo.FetchOptions{Queues: []string{"q"}, Wait: -1})
+	Must(t, err)
 }

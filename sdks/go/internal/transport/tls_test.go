@@ -1,4 +1,4 @@
-package corvo_test
+package transport_test
 
 import (
 	"context"
@@ -20,6 +20,7 @@ import (
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
 	"corvo.dev/corvo/internal/servertest"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // certificate is for 127.0.0.1, and its own authority.
@@ -31,23 +32,23 @@ type certificate struct {
 
 func newCertificate(t *testing.T, name string) certificate {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	Must(t, err)
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), IsCA: true, BasicConstraintsValid: true,
 	}
 	certDER, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	must(t, err)
+	Must(t, err)
 	keyDER, err := x509.MarshalPKCS8PrivateKey(key)
-	must(t, err)
+	Must(t, err)
 	write := func(kind string, der []byte) string {
 		file := filepath.Join(t.TempDir(), name+".pem")
-		must(t, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
+		Must(t, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 		return file
 	}
 	c := certificate{certFile: write("CERTIFICATE", certDER), keyFile: write("PRIVATE KEY", keyDER)}
 	c.pair, err = tls.LoadX509KeyPair(c.certFile, c.keyFile)
-	must(t, err)
+	Must(t, err)
 	c.authority = x509.NewCertPool()
 	c.authority.AddCert(c.pair.Leaf)
 	return c
@@ -59,14 +60,14 @@ func TestTLSWithAPrivateAuthorityAndAClientCertificate(t *testing.T) {
 	url := strings.Replace(server.URL, "http:", "https:", 1)
 	own := []tls.Certificate{ours.pair}
 	doJob := func(t *testing.T, options ...corvo.ClientOption) {
-		client, queue := connectTo(t, url, options...), queueName(t)
-		added, err := client.Enqueue(within(t), corvo.To(queue, 1))
-		must(t, err)
+		client, queue := ConnectTo(t, url, options...), QueueName(t)
+		added, err := client.Enqueue(Within(t), corvo.To(queue, 1))
+		Must(t, err)
 		worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 		corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[int]) error { return nil })
-		start(t, worker)
-		job, err := client.Finished(within(t), added.ID)
-		must(t, err)
+		Start(t, worker)
+		job, err := client.Finished(Within(t), added.ID)
+		Must(t, err)
 		if job.State != corvo.StateCompleted {
 			t.Error(job.State)
 		}
@@ -86,8 +87,8 @@ func TestTLSWithAPrivateAuthorityAndAClientCertificate(t *testing.T) {
 		"no client certificate": {RootCAs: theirs.authority},
 	} {
 		t.Run(name, func(t *testing.T) {
-			client := connectTo(t, url, corvo.WithTLS(config), corvo.WithTries(1))
-			if _, err := admin.New(client).ServerInfo(within(t)); !errors.Is(err, corvo.Unavailable) {
+			client := ConnectTo(t, url, corvo.WithTLS(config), corvo.WithTries(1))
+			if _, err := admin.New(client).ServerInfo(Within(t)); !errors.Is(err, corvo.Unavailable) {
 				t.Error(err)
 			}
 		})

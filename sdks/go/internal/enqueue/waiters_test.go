@@ -1,4 +1,4 @@
-package corvo_test
+package enqueue_test
 
 import (
 	"context"
@@ -14,7 +14,9 @@ import (
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/admin"
+	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/servertest"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // spy is a transport that tells what Finished does.
@@ -53,31 +55,17 @@ func spied(t *testing.T, url string) (*corvo.Client, *spy) {
 	s.Protocols = new(http.Protocols)
 	s.Protocols.SetUnencryptedHTTP2(true)
 	t.Cleanup(s.CloseIdleConnections)
-	client := connectTo(t, url, corvo.WithRoundTripper(s))
-	client.Waiters().OnlyEventsWake(time.Hour, 1<<30)
+	client := ConnectTo(t, url, corvo.WithRoundTripper(s))
+	core.Reveal(client).Waiters.OnlyEventsWake(time.Hour, 1<<30)
 	return client, s
 }
 
 // waiting returns when the only waiter has read its job before and after the start of the stream. It returns the stream's end.
 func (s *spy) waiting(t *testing.T) <-chan struct{} {
 	t.Helper()
-	receive(t, s.reads)
-	receive(t, s.reads)
-	return receive(t, s.streams)
-}
-
-func addJob(t *testing.T, client *corvo.Client, queue string) string {
-	t.Helper()
-	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
-	must(t, err)
-	return added.ID
-}
-
-func cancelJob(t *testing.T, client *corvo.Client, id string) {
-	t.Helper()
-	if _, err := client.Cancel(within(t), id); err != nil {
-		t.Error(err)
-	}
+	Receive(t, s.reads)
+	Receive(t, s.reads)
+	return Receive(t, s.streams)
 }
 
 func awaitJob(ctx context.Context, client *corvo.Client, id string) <-chan error {
@@ -97,14 +85,14 @@ func doubling(t *testing.T, client *corvo.Client, queue string) {
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(2 * job.Payload)
 	})
-	start(t, worker)
+	Start(t, worker)
 }
 
 // In a proof, there are more calls than a connection has streams.
 func TestManyCallsAtOnce(t *testing.T) {
-	calls := scaled(100, 5_000)
-	other, queue := connect(t)
-	client := connectTo(t, servertest.Shared(t).URL, corvo.WithTimeout(10*time.Minute))
+	calls := Scaled(100, 5_000)
+	other, queue := Connect(t)
+	client := ConnectTo(t, servertest.Shared(t).URL, corvo.WithTimeout(10*time.Minute))
 	ctx := t.Context()
 	var all sync.WaitGroup
 	var failed atomic.Int64
@@ -132,19 +120,19 @@ func TestManyCallsAtOnce(t *testing.T) {
 }
 
 func TestCallsShareOneStream(t *testing.T) {
-	other, queue := connect(t)
+	other, queue := Connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
 	var ends []<-chan error
 	for range 20 {
-		ends = append(ends, awaitJob(within(t), client.AtLeast(1), addJob(t, other, queue)))
+		ends = append(ends, awaitJob(Within(t), client.AtLeast(1), AddJob(t, other, queue)))
 	}
-	receive(t, seen.streams)
+	Receive(t, seen.streams)
 	doubling(t, other, queue)
 	for _, ended := range ends {
-		must(t, receive(t, ended))
+		Must(t, Receive(t, ended))
 	}
 	for n := range 20 { // one after the other
-		must(t, client.Call(within(t), corvo.To(queue, n), nil))
+		Must(t, client.Call(Within(t), corvo.To(queue, n), nil))
 	}
 	if len(seen.streams) > 0 {
 		t.Errorf("%d more streams", len(seen.streams))
@@ -152,60 +140,60 @@ func TestCallsShareOneStream(t *testing.T) {
 }
 
 func TestAnEndBetweenTheFirstReadAndTheStreamIsSeen(t *testing.T) {
-	other, queue := connect(t)
+	other, queue := Connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
-	client.Waiters().NeverPoll()
-	id := addJob(t, other, queue)
+	core.Reveal(client).Waiters.NeverPoll()
+	id := AddJob(t, other, queue)
 	seen.before = func(method string) *http.Response {
 		if method == "ListEvents" {
-			cancelJob(t, other, id)
+			CancelJob(t, other, id)
 		}
 		return nil
 	}
-	must(t, receive(t, awaitJob(within(t), client, id)))
+	Must(t, Receive(t, awaitJob(Within(t), client, id)))
 }
 
 func TestAWaiterThatLeavesDisturbsNoOtherAndTheLastEndsTheStream(t *testing.T) {
-	other, queue := connect(t)
+	other, queue := Connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
-	client.Waiters().OnlyEventsWake(0, 1<<30)
-	id := addJob(t, other, queue)
-	ctx, leave := context.WithCancel(within(t))
+	core.Reveal(client).Waiters.OnlyEventsWake(0, 1<<30)
+	id := AddJob(t, other, queue)
+	ctx, leave := context.WithCancel(Within(t))
 	first := awaitJob(ctx, client, id)
 	streamEnd := seen.waiting(t)
-	second := awaitJob(within(t), client, id)
-	receive(t, seen.reads)
+	second := awaitJob(Within(t), client, id)
+	Receive(t, seen.reads)
 	leave()
-	if err := receive(t, first); !errors.Is(err, corvo.Cancelled) {
+	if err := Receive(t, first); !errors.Is(err, corvo.Cancelled) {
 		t.Error(err)
 	}
-	cancelJob(t, other, id)
-	must(t, receive(t, second))
-	receive(t, streamEnd)
+	CancelJob(t, other, id)
+	Must(t, Receive(t, second))
+	Receive(t, streamEnd)
 }
 
 func TestWhatEndsAWait(t *testing.T) {
-	other, _ := connect(t)
+	other, _ := Connect(t)
 	for name, c := range map[string]struct {
 		do     func(client *corvo.Client, queue, id string) error
 		wanted error
 	}{
-		"deleted": {func(_ *corvo.Client, _, id string) error { return other.Delete(within(t), id) }, corvo.NotFound},
+		"deleted": {func(_ *corvo.Client, _, id string) error { return other.Delete(Within(t), id) }, corvo.NotFound},
 		"cleared": {func(_ *corvo.Client, q, _ string) error {
-			_, err := admin.New(other).ClearQueue(within(t), q, admin.ClearQueueOptions{})
+			_, err := admin.New(other).ClearQueue(Within(t), q, admin.ClearQueueOptions{})
 			return err
 		}, corvo.NotFound},
-		"destroyed": {func(_ *corvo.Client, q, _ string) error { return admin.New(other).DestroyQueue(within(t), q) }, corvo.NotFound},
+		"destroyed": {func(_ *corvo.Client, q, _ string) error { return admin.New(other).DestroyQueue(Within(t), q) }, corvo.NotFound},
 		"closed":    {func(client *corvo.Client, _, _ string) error { client.Close(); return nil }, corvo.Cancelled},
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, seen := spied(t, servertest.Shared(t).URL)
-			queue := queueName(t)
-			id := addJob(t, other, queue)
-			ended := awaitJob(within(t), client, id)
+			queue := QueueName(t)
+			id := AddJob(t, other, queue)
+			ended := awaitJob(Within(t), client, id)
 			seen.waiting(t)
-			must(t, c.do(client, queue, id))
-			if err := receive(t, ended); !errors.Is(err, c.wanted) {
+			Must(t, c.do(client, queue, id))
+			if err := Receive(t, ended); !errors.Is(err, c.wanted) {
 				t.Error(err)
 			}
 		})
@@ -216,36 +204,36 @@ func TestAWaitOutlastsARestart(t *testing.T) {
 	t.Parallel()
 	server := servertest.Start(t, "--read-view=false")
 	client, seen := spied(t, server.URL)
-	id := addJob(t, client, "q")
-	ended := awaitJob(within(t), client, id)
+	id := AddJob(t, client, "q")
+	ended := awaitJob(Within(t), client, id)
 	seen.waiting(t)
 	server.Kill()
 	server.Start()
-	cancelJob(t, client, id)
-	must(t, receive(t, ended))
+	CancelJob(t, client, id)
+	Must(t, Receive(t, ended))
 }
 
 func TestInABusyNamespaceAWaiterReadsInsteadOfListening(t *testing.T) {
-	other, queue := connect(t)
+	other, queue := Connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
-	client.Waiters().OnlyEventsWake(time.Hour, 10)
-	id := addJob(t, other, queue+"-awaited")
-	ended := awaitJob(within(t), client, id)
+	core.Reveal(client).Waiters.OnlyEventsWake(time.Hour, 10)
+	id := AddJob(t, other, queue+"-awaited")
+	ended := awaitJob(Within(t), client, id)
 	streamEnd := seen.waiting(t)
 	var jobs []corvo.NewJob
 	for n := range 100 {
 		jobs = append(jobs, corvo.Add(corvo.To(queue, n)))
 	}
-	_, err := other.EnqueueMany(within(t), jobs...)
-	must(t, err)
+	_, err := other.EnqueueMany(Within(t), jobs...)
+	Must(t, err)
 	doubling(t, other, queue)
-	receive(t, streamEnd)
-	cancelJob(t, other, id)
-	must(t, receive(t, ended))
+	Receive(t, streamEnd)
+	CancelJob(t, other, id)
+	Must(t, Receive(t, ended))
 }
 
 func TestAWaiterWithoutTheRightToReadEventsReadsItsJob(t *testing.T) {
-	other, queue := connect(t)
+	other, queue := Connect(t)
 	client, seen := spied(t, servertest.Shared(t).URL)
 	seen.before = func(method string) *http.Response {
 		if method != "ListEvents" {
@@ -253,20 +241,20 @@ func TestAWaiterWithoutTheRightToReadEventsReadsItsJob(t *testing.T) {
 		}
 		return &http.Response{StatusCode: http.StatusForbidden, Body: io.NopCloser(strings.NewReader(""))}
 	}
-	id := addJob(t, other, queue)
-	ended := awaitJob(within(t), client, id)
-	receive(t, seen.reads)
-	receive(t, seen.reads)
-	cancelJob(t, other, id)
-	must(t, receive(t, ended))
+	id := AddJob(t, other, queue)
+	ended := awaitJob(Within(t), client, id)
+	Receive(t, seen.reads)
+	Receive(t, seen.reads)
+	CancelJob(t, other, id)
+	Must(t, Receive(t, ended))
 }
 
 func TestCallTellsWhyAJobWasCancelled(t *testing.T) {
-	client, queue := connect(t)
+	client, queue := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[int]) error { return corvo.Cancel("sold out") })
-	start(t, worker)
-	err := client.Call(within(t), corvo.To(queue, 1), nil)
+	Start(t, worker)
+	err := client.Call(Within(t), corvo.To(queue, 1), nil)
 	if !errors.Is(err, corvo.JobFailed) || !strings.HasSuffix(err.Error(), "is cancelled: sold out") {
 		t.Error(err)
 	}
@@ -286,20 +274,20 @@ func (a *awayAtFirstRead) RoundTrip(request *http.Request) (*http.Response, erro
 }
 
 func TestFinishedOutlastsAnOutageAtItsFirstRead(t *testing.T) {
-	client, queue := connect(t, corvo.WithRoundTripper(new(awayAtFirstRead)), corvo.WithTries(1))
-	added, err := client.Enqueue(within(t), corvo.To(queue, 1))
-	must(t, err)
-	_, err = client.Cancel(within(t), added.ID)
-	must(t, err)
-	if job, err := client.Finished(within(t), added.ID); err != nil || job.State != corvo.StateCancelled {
+	client, queue := Connect(t, corvo.WithRoundTripper(new(awayAtFirstRead)), corvo.WithTries(1))
+	added, err := client.Enqueue(Within(t), corvo.To(queue, 1))
+	Must(t, err)
+	_, err = client.Cancel(Within(t), added.ID)
+	Must(t, err)
+	if job, err := client.Finished(Within(t), added.ID); err != nil || job.State != corvo.StateCancelled {
 		t.Fatal(job, err)
 	}
 }
 
 func TestFinishedStaysWithItsJobWhenTheKeyPasses(t *testing.T) {
-	other, queue := connect(t)
+	other, queue := Connect(t)
 	add := func() string {
-		added, err := other.Enqueue(within(t), corvo.To(queue, 1), corvo.WithUniqueKey("k"))
+		added, err := other.Enqueue(Within(t), corvo.To(queue, 1), corvo.WithUniqueKey("k"))
 		if err != nil {
 			t.Error(err)
 		}
@@ -310,13 +298,13 @@ func TestFinishedStaysWithItsJobWhenTheKeyPasses(t *testing.T) {
 	var reads atomic.Int64
 	s.before = func(method string) *http.Response {
 		if method == "GetJob" && reads.Add(1) == 2 {
-			cancelJob(t, other, first)
-			cancelJob(t, other, add())
+			CancelJob(t, other, first)
+			CancelJob(t, other, add())
 		}
 		return nil
 	}
-	job, err := client.Finished(within(t), corvo.ByUniqueKey(queue, "k"))
-	must(t, err)
+	job, err := client.Finished(Within(t), corvo.ByUniqueKey(queue, "k"))
+	Must(t, err)
 	if job.ID != first {
 		t.Errorf("got job %s, want %s", job.ID, first)
 	}

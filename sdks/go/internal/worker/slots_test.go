@@ -1,4 +1,4 @@
-package corvo_test
+package worker_test
 
 import (
 	"context"
@@ -7,18 +7,19 @@ import (
 	"testing"
 
 	"corvo.dev/corvo"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 func TestNoJobWaitsForTheGoroutineOfAnother(t *testing.T) {
 	var fetches atomic.Int64
-	client := connectToFake(t, func(f *frame) *frameAnswer {
+	client := ConnectToFake(t, func(f *Frame) *FrameAnswer {
 		if len(f.Acks) > 0 {
-			return acked(f)
+			return Acked(f)
 		}
 		if fetches.Add(1) > 1 {
 			return nil
 		}
-		return leased(1, 2, 3, 4, 5, 6, 7, 8, 9)
+		return Leased(1, 2, 3, 4, 5, 6, 7, 8, 9)
 	})
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithShutdownTimeout(0), corvo.WithOnEvent(nil))
 	started := make(chan struct{}, 9)
@@ -32,11 +33,11 @@ func TestNoJobWaitsForTheGoroutineOfAnother(t *testing.T) {
 		}
 		return nil
 	})
-	start(t, worker)
+	Start(t, worker)
 	for n := range cap(started) {
 		select {
 		case <-started:
-		case <-within(t).Done():
+		case <-Within(t).Done():
 			t.Fatalf("only %d handlers have started", n)
 		}
 	}

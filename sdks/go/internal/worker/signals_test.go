@@ -1,6 +1,6 @@
 //go:build unix
 
-package corvo_test
+package worker_test
 
 import (
 	"bufio"
@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"corvo.dev/corvo"
+	"corvo.dev/corvo/internal/core"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // stuckQueue names the variable that turns the test program into stuckWorker.
@@ -29,7 +31,7 @@ func stuckWorker(queue string) {
 	worker := corvo.NewWorker(client, corvo.WithShutdownTimeout(time.Hour))
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error {
 		fmt.Println("working")
-		<-worker.Stopping()
+		<-core.Reveal(worker).Stopping.Done()
 		fmt.Println("stopping")
 		select {}
 	})
@@ -47,13 +49,13 @@ func init() {
 
 func TestARepeatedSignalEndsTheProcessOnlyAfterASecond(t *testing.T) {
 	t.Parallel()
-	client, queue := connect(t)
-	addJob(t, client, queue)
-	process := exec.CommandContext(within(t), os.Args[0])
+	client, queue := Connect(t)
+	AddJob(t, client, queue)
+	process := exec.CommandContext(Within(t), os.Args[0])
 	process.Env = append(os.Environ(), stuckQueue+"="+queue)
 	out, err := process.StdoutPipe()
-	must(t, err)
-	must(t, process.Start())
+	Must(t, err)
+	Must(t, process.Start())
 	lines := bufio.NewScanner(out)
 	var first time.Time
 	for _, wanted := range []string{"working", "stopping"} {
@@ -63,7 +65,7 @@ func TestARepeatedSignalEndsTheProcessOnlyAfterASecond(t *testing.T) {
 		if first.IsZero() {
 			first = time.Now()
 		}
-		must(t, process.Process.Signal(syscall.SIGTERM))
+		Must(t, process.Process.Signal(syscall.SIGTERM))
 	}
 	go func() {
 		for process.Process.Signal(syscall.SIGTERM) == nil {
@@ -92,7 +94,7 @@ func programWithWorker(shape string) {
 	var worker *corvo.Worker
 	worker = corvo.NewWorker(client, corvo.WithOnEvent(func(corvo.WorkerEvent) {
 		running()
-		<-worker.Stopping()
+		<-core.Reveal(worker).Stopping.Done()
 		time.Sleep(100 * time.Millisecond) // makes the shutdown take a while
 	}))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
@@ -105,7 +107,7 @@ func programWithWorker(shape string) {
 		late := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 		corvo.HandleQueue(late, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 		go worker.Run(context.Background())
-		<-worker.Stopping()
+		<-core.Reveal(worker).Stopping.Done()
 		go late.Run(context.Background())
 		time.Sleep(time.Hour)
 	case "in main":
@@ -126,13 +128,13 @@ func TestAfterDrainingAProgramReactsToTheSignalAsItWouldWithoutAWorker(t *testin
 		"beside a server": "signal: terminated", "in main": "exit status 0", "with its own handler": "exit status 0",
 		"beside a worker that starts during the shutdown": "signal: terminated",
 	} {
-		process := exec.CommandContext(within(t), os.Args[0])
+		process := exec.CommandContext(Within(t), os.Args[0])
 		process.Env = append(os.Environ(), programShape+"="+shape)
 		out, err := process.StdoutPipe()
-		must(t, err)
-		must(t, process.Start())
+		Must(t, err)
+		Must(t, process.Start())
 		bufio.NewScanner(out).Scan()
-		must(t, process.Process.Signal(syscall.SIGTERM))
+		Must(t, process.Process.Signal(syscall.SIGTERM))
 		defer func() { // the programs end side by side
 			if _ = process.Wait(); process.ProcessState.String() != wanted {
 				t.Errorf("%s: %s", shape, process.ProcessState)

@@ -1,4 +1,4 @@
-package corvo_test
+package enqueue_test
 
 import (
 	"context"
@@ -9,11 +9,12 @@ import (
 	rpc "connectrpc.com/connect"
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // oldServer lists no features until it is upgraded, and counts how often it is asked.
 type oldServer struct {
-	fakeServer
+	FakeServer
 	isUpgraded atomic.Bool
 	lookups    atomic.Int64
 }
@@ -31,24 +32,24 @@ func (s *oldServer) GetServerInfo(
 
 func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
 	server := new(oldServer)
-	server.answer = func(f *frame) *frameAnswer {
+	server.Answer = func(f *Frame) *FrameAnswer {
 		if len(f.Enqueues) == 0 {
 			return nil
 		}
 		if !server.isUpgraded.Load() {
 			t.Error("a job was sent")
 		}
-		return addedByPayload(f)
+		return AddedByPayload(f)
 	}
-	client, ctx := connectToHandler(t, server.serve(server)), within(t)
+	client, ctx := ConnectToHandler(t, server.Serve(server)), Within(t)
 	job := corvo.To("q", 1)
 	// A shared case covers the other calls that create jobs.
 	_, err := client.Commit(ctx, "job", 1, corvo.Commit{Jobs: []corvo.NewJob{corvo.Add(job)}})
-	expectReason(t, err, corvo.Unsupported)
+	ExpectReason(t, err, corvo.Unsupported)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithScheduleSet("app"))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil },
 		corvo.WithSchedule("s", "@daily", job, corvo.Schedule{}))
-	expectReason(t, worker.Run(ctx), corvo.Unsupported)
+	ExpectReason(t, worker.Run(ctx), corvo.Unsupported)
 
 	server.isUpgraded.Store(true)
 	server.lookups.Store(0)
@@ -63,5 +64,5 @@ func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
 		}()
 	}
 	calls.Wait()
-	expectEqual(t, server.lookups.Load(), int64(1))
+	ExpectEqual(t, server.lookups.Load(), int64(1))
 }

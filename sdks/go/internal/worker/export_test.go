@@ -1,6 +1,6 @@
 package worker
 
-// This file lets the tests of package corvo see a worker's state, and take the clock out of its decisions.
+// This file lets tests see a worker's state, and take the clock out of its decisions.
 
 import (
 	"context"

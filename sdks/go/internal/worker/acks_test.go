@@ -1,4 +1,4 @@
-package corvo_test
+package worker_test
 
 import (
 	"context"
@@ -6,10 +6,11 @@ import (
 	"testing"
 
 	"corvo.dev/corvo"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
-	client, queue := connectToHandler(t, limitingProxy(t, 100_000), corvo.WithTransport(corvo.TransportHTTP1)), queueName(t)
+	client, queue := ConnectToHandler(t, LimitingProxy(t, 100_000), corvo.WithTransport(corvo.TransportHTTP1)), QueueName(t)
 	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(strings.Repeat("x", job.Payload))
@@ -21,14 +22,14 @@ func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
 	}
 	ids := make(map[int]string)
 	for bytes := range wanted {
-		added, err := client.Enqueue(within(t), corvo.To(queue, bytes), corvo.WithMaxAttempts(1))
-		must(t, err)
+		added, err := client.Enqueue(Within(t), corvo.To(queue, bytes), corvo.WithMaxAttempts(1))
+		Must(t, err)
 		ids[bytes] = added.ID
 	}
-	start(t, worker)
+	Start(t, worker)
 	for bytes, state := range wanted {
-		job, err := client.Finished(within(t), ids[bytes])
-		must(t, err)
+		job, err := client.Finished(Within(t), ids[bytes])
+		Must(t, err)
 		if job.State != state {
 			t.Errorf("a result of %d bytes: %s", bytes, job.State)
 		} else if bytes == 150_000 && !strings.Contains(job.Errors[0].Error, "client_max_body_size") {

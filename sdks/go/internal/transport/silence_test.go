@@ -1,4 +1,4 @@
-package corvo_test
+package transport_test
 
 import (
 	"context"
@@ -9,11 +9,13 @@ import (
 	rpc "connectrpc.com/connect"
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
+	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 // namedNode gives its jobs its name as their ID.
 type namedNode struct {
-	fakeServer
+	FakeServer
 	name  string
 	delay time.Duration // of each enqueue
 	// cutOff: it answers PINGs, but serves no read.
@@ -30,27 +32,28 @@ func (n namedNode) GetServerInfo(
 }
 
 func (n namedNode) start(t *testing.T) string {
-	if n.answer == nil {
-		n.answer = func(*frame) *frameAnswer {
+	if n.Answer == nil {
+		n.Answer = func(*Frame) *FrameAnswer {
 			time.Sleep(n.delay)
-			return added(n.name)
+			return Added(n.name)
 		}
 	}
-	return listen(t, n.serve(n))
+	return Listen(t, n.Serve(n))
 }
 
 // frozenNode accepts connections and never reads them, like a process that has been suspended.
 func frozenNode(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	Must(t, err)
 	t.Cleanup(func() { listener.Close() })
 	return "http://" + listener.Addr().String()
 }
 
 func enqueuedAt(t *testing.T, urls string) string {
-	client := connectTo(t, urls, corvo.WithPing(time.Hour, time.Hour)).SkipVersionCheck()
+	client := SkipVersionCheck(ConnectTo(t, urls))
+	core.Reveal(client).NeverPing()
 	added, err := client.Enqueue(t.Context(), corvo.To("q", 1))
-	must(t, err)
+	Must(t, err)
 	return added.ID
 }
 
@@ -71,18 +74,18 @@ func TestASlowCallStaysWithANodeThatServes(t *testing.T) {
 
 func TestAnAcknowledgementMovesFromANodeThatIsCutOff(t *testing.T) {
 	t.Parallel()
-	jobs := make(chan *frameAnswer, 1)
-	jobs <- leased(1)
+	jobs := make(chan *FrameAnswer, 1)
+	jobs <- Leased(1)
 	close(jobs)
-	cutOff := namedNode{cutOff: true, fakeServer: fakeServer{answer: func(*frame) *frameAnswer { return <-jobs }}}
-	other := namedNode{fakeServer: fakeServer{answer: func(f *frame) *frameAnswer {
+	cutOff := namedNode{cutOff: true, FakeServer: FakeServer{Answer: func(*Frame) *FrameAnswer { return <-jobs }}}
+	other := namedNode{FakeServer: FakeServer{Answer: func(f *Frame) *FrameAnswer {
 		if len(f.Acks) == 0 {
 			return nil
 		}
-		return acked(f)
+		return Acked(f)
 	}}}
 	done := make(chan struct{})
-	worker := corvo.NewWorker(connectTo(t, cutOff.start(t)+","+other.start(t)), corvo.WithOnEvent(func(event corvo.WorkerEvent) {
+	worker := corvo.NewWorker(ConnectTo(t, cutOff.start(t)+","+other.start(t)), corvo.WithOnEvent(func(event corvo.WorkerEvent) {
 		if event.Type == corvo.EventAcked {
 			close(done)
 		}
@@ -96,5 +99,5 @@ func TestAnAcknowledgementMovesFromANodeThatIsCutOff(t *testing.T) {
 		t.Error("the acknowledgement stays with the node that is cut off")
 	}
 	worker.Stop()
-	must(t, <-over)
+	Must(t, <-over)
 }
