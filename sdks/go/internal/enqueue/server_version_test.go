@@ -30,6 +30,11 @@ func (s *oldServer) GetServerInfo(
 	return rpc.NewResponse(info), nil
 }
 
+// Commit succeeds, so that only the client can reject it.
+func (*oldServer) Commit(context.Context, *rpc.Request[corvov1.CommitRequest]) (*rpc.Response[corvov1.CommitResponse], error) {
+	return rpc.NewResponse(new(corvov1.CommitResponse)), nil
+}
+
 func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
 	server := new(oldServer)
 	server.Answer = func(f *Frame) *FrameAnswer {
