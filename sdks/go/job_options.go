@@ -4,18 +4,15 @@ package corvo
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"math"
-	"reflect"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"google.golang.org/protobuf/reflect/protoreflect"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -33,6 +30,9 @@ func (set jobOption) applyToJob(job *corvov1.EnqueueRequest) error { return set(
 func WithOptions(options ...EnqueueOption) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		for _, option := range options {
+			if editor, ok := option.(jobs.Editor); ok {
+				option = jobOption(func(job *corvov1.EnqueueRequest) error { return public(editor.EditJob(job)) })
+			}
 			if err := option.applyToJob(job); err != nil {
 				return err
 			}
@@ -60,19 +60,12 @@ const (
 // LowPriority returns one of the priorities below [Normal]. The level is 3 to 9, and 9 is the lowest.
 func LowPriority(level int) Priority { return Priority(strconv.Itoa(level)) }
 
-func (p Priority) check() error {
-	if p == "" || p == Normal || p == High || p == Critical || (len(p) == 1 && p >= "3" && p <= "9") {
-		return nil
-	}
-	return invalid("priority", fmt.Sprintf(`must be "critical", "high", "normal" or "3" to "9", not %q`, p))
-}
-
 // WithPriority sets the job's priority. Jobs with a higher priority are fetched before other jobs in the same queue.
 // Default: [Normal], or the parent's priority for a child that a step or a commit adds.
 func WithPriority(p Priority) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.Priority = string(p)
-		return p.check()
+		return public(core.CheckPriority(job.Priority))
 	})
 }
 
@@ -115,16 +108,6 @@ func WithBackoff(b Backoff) EnqueueOption {
 	})
 }
 
-// allowLongBackoff turns off the server's default maximum if it would shorten even the first delay.
-func allowLongBackoff(job *corvov1.EnqueueRequest) {
-	if job.RetryBaseDelay == "" || job.RetryMaxDelay != "" {
-		return
-	}
-	if base, err := time.ParseDuration(job.RetryBaseDelay); err == nil && base > 10*time.Minute {
-		job.RetryMaxDelay = "0s"
-	}
-}
-
 // WithBackoffBase sets the delay after the first failed attempt, before jitter, from 0 to 366 days. Default: 5s.
 // Above 10 minutes, the delays have no limit unless you set [WithBackoffMax].
 func WithBackoffBase(d time.Duration) EnqueueOption {
@@ -147,7 +130,7 @@ func WithBackoffMax(d time.Duration) EnqueueOption {
 func WithDelay(d time.Duration) EnqueueOption {
 	d = max(d, 0)
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
-		job.DelayMs = milliseconds(d)
+		job.DelayMs = core.Milliseconds(d)
 		return span("delay", d)
 	})
 }
@@ -221,7 +204,7 @@ func WithCreator(callerID string) EnqueueOption {
 // time starts after [WithDelay] or [WithScheduledAt]. By default, the job never expires.
 func WithExpireAfter(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
-		job.ExpireAfterMs = milliseconds(d)
+		job.ExpireAfterMs = core.Milliseconds(d)
 		return cmp.Or(timeAllowed("expire_after", d), span("expire_after", d))
 	})
 }
@@ -230,7 +213,7 @@ func WithExpireAfter(d time.Duration) EnqueueOption {
 // handler's context is cancelled with the cause [Timeout]. Default: no limit.
 func WithTimeLimit(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
-		job.TimeLimitMs = milliseconds(d)
+		job.TimeLimitMs = core.Milliseconds(d)
 		return cmp.Or(timeAllowed("time_limit", d), spanWithinDay("time_limit", d))
 	})
 }
@@ -332,123 +315,6 @@ func WithAgent(limits Agent) EnqueueOption {
 	})
 }
 
-// Chain lists the jobs that follow a job. The server enqueues each of them when the previous job has completed. Its
-// payload must be a JSON object, and the server adds the fields previous_job_id and previous_result to it. To receive
-// them, declare them in your struct, and leave them at their zero values.
-type Chain struct {
-	// Then lists the 1 to 999 jobs after the first.
-	Then []Payload
-	// OnFailure is an optional job to enqueue if a job of the chain is dead. The server adds failed_job_id, failed_step and error to
-	// its payload.
-	OnFailure Payload
-	// OnExit is an optional job to enqueue after the last job has completed, or after a job has called
-	// [Delivery.ExitChain].
-	OnExit Payload
-}
-
-// WithChain makes the job the first job of a chain.
-func WithChain(chain Chain) EnqueueOption {
-	return jobOption(func(job *corvov1.EnqueueRequest) error {
-		if len(chain.Then) == 0 || len(chain.Then) > 999 {
-			return invalid("chain.then", fmt.Sprintf("must have 1 to 999 steps, not %d", len(chain.Then)))
-		}
-		wire := &corvov1.Chain{Steps: []*corvov1.ChainStep{{Queue: job.Queue}}}
-		for i, payload := range chain.Then {
-			step, err := chainStep(fmt.Sprintf("chain.then[%d]", i), payload, addedAfterSuccess)
-			if err != nil {
-				return err
-			}
-			wire.Steps = append(wire.Steps, step)
-		}
-		var err error
-		if wire.OnFailure, err = chainStep("chain.on_failure", chain.OnFailure, addedAfterFailure); err != nil {
-			return err
-		}
-		wire.OnExit, err = chainStep("chain.on_exit", chain.OnExit, addedAfterSuccess)
-		job.Chain = wire
-		return err
-	})
-}
-
-// The server adds these fields to the payload of a chain step, unless the payload already has them.
-var (
-	addedAfterSuccess = []string{"previous_job_id", "previous_result"}
-	addedAfterFailure = []string{"failed_job_id", "failed_step", "error"}
-)
-
-func chainStep(field string, payload Payload, added []string) (*corvov1.ChainStep, error) {
-	if payload == nil {
-		return nil, nil
-	}
-	job, options, err := followUp(field, payload)
-	if err != nil {
-		return nil, err
-	}
-	text := job.PayloadJson
-	if isObject(text) {
-		text, err = withoutZeroFields(text, payload, added)
-	} else if text != "" && text != "null" {
-		err = invalid(field+".payload", "must be a JSON object, because the server adds fields to it; use a struct or a map")
-	}
-	return &corvov1.ChainStep{Queue: job.Queue, PayloadJson: text, Options: options}, err
-}
-
-// withoutZeroFields removes the named fields from the JSON of a struct if they have their zero values. A struct declares
-// them to receive the server's values, which its zero values would hide.
-func withoutZeroFields(text string, payload any, names []string) (string, error) {
-	if a, ok := payload.(addressed); ok {
-		payload = a.value
-	}
-	value := reflect.Indirect(reflect.ValueOf(payload))
-	if value.Kind() != reflect.Struct {
-		return text, nil
-	}
-	var fields map[string]json.RawMessage
-	for _, field := range reflect.VisibleFields(value.Type()) {
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		name = cmp.Or(name, field.Name)
-		// encoding/json ignores the case of names when it decodes them.
-		if part, err := value.FieldByIndexErr(field.Index); err != nil || !part.IsZero() || !slices.Contains(names, strings.ToLower(name)) {
-			continue
-		}
-		if fields == nil {
-			if err := unmarshal(text, &fields); err != nil {
-				return "", err
-			}
-		}
-		delete(fields, name)
-	}
-	if fields == nil {
-		return text, nil
-	}
-	return jsonText("payload", fields)
-}
-
-// followUp converts a job that the server adds later, as a step of a chain or the callback of a batch. It has the default
-// options of its payload type, and it is an error if such a job cannot have one of them.
-func followUp(field string, payload Payload) (*corvov1.EnqueueRequest, *corvov1.JobOptions, error) {
-	job, err := Add(payload).request()
-	if err != nil {
-		return job, nil, nested(field, err)
-	}
-	if mode := mergingMode(job.Flow); mode != "" {
-		return job, nil, invalid(field+".flow.sequence.mode", fmt.Sprintf(
-			"cannot be %s for a chain step or a batch callback; use the mode append or cancel for %T", mode, payload))
-	}
-	options := new(corvov1.JobOptions)
-	target := options.ProtoReflect()
-	job.ProtoReflect().Range(func(given protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		if option := target.Descriptor().Fields().ByName(given.Name()); option != nil {
-			target.Set(option, value)
-		} else if given.Number() != queueField && given.Number() != payloadField {
-			err = invalid(field+"."+strings.TrimSuffix(string(given.Name()), "_json"), fmt.Sprintf(
-				"cannot be set for a chain step or a batch callback; remove it from the Defaults method of %T", payload))
-		}
-		return err == nil
-	})
-	return job, options, err
-}
-
 const longest = 366 * 24 * time.Hour
 
 func span(field string, d time.Duration) error {
@@ -475,9 +341,4 @@ func atMost(field, text string, bytes int) error {
 	return nil
 }
 
-// milliseconds rounds up, so that nothing starts or ends early.
-func milliseconds(d time.Duration) int64 {
-	return int64((d + time.Millisecond - 1) / time.Millisecond)
-}
-
-func durationText(d time.Duration) string { return fmt.Sprintf("%dms", milliseconds(d)) }
+func durationText(d time.Duration) string { return fmt.Sprintf("%dms", core.Milliseconds(d)) }

@@ -13,6 +13,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
+	"corvo.dev/corvo/internal/core"
 )
 
 // Child is a job that [Start] has enqueued. R is the type of its result.
@@ -64,7 +65,7 @@ func (o callOption) applyToJob(*corvov1.EnqueueRequest) error {
 }
 
 // Start enqueues a child job once, and returns without waiting for it. The child is cancelled if its parent finishes first.
-// It is always a new job, so it cannot have a unique key, an idempotency key, dependencies, a chain or a batch.
+// It is always a new job, so it cannot have a unique key, an idempotency key, dependencies or a batch.
 // A replay must pass the same payload, unless you set [WithPayloadMayVary].
 func Start[R any](ctx context.Context, name string, payload Payload, options ...EnqueueOption) (*Child[R], error) {
 	return startChild[R](ctx, name, payload, options, false)
@@ -185,8 +186,8 @@ func newChildren[R any](payloads []Payload, options []EnqueueOption, detached bo
 // fingerprintOf identifies a job's queue and payload, whatever the order of the payload's keys.
 func fingerprintOf(job *corvov1.EnqueueRequest) string {
 	var payload any
-	_ = unmarshal(cmp.Or(job.PayloadJson, "{}"), &payload) // it has just been encoded
-	sorted, _ := marshal(payload)
+	_ = core.Unmarshal(cmp.Or(job.PayloadJson, "{}"), &payload) // it has just been encoded
+	sorted, _ := core.Marshal(payload)
 	hash := sha256.Sum256(append([]byte(job.Queue+"\n"), sorted...))
 	return hex.EncodeToString(hash[:8])
 }
