@@ -157,7 +157,6 @@ def use_options(_):
         "unique_period": 5,
         "tags": {"a_json": "b"},
         "checkpoint": {"page": 2},
-        "chain": corvo.Chain([corvo.ChainStep("next", {"n": 1})], on_failure=corvo.ChainStep("failed")),
     }
     with corvo.connect_sync() as client:
         client.enqueue("python.direct", {"n": 2**53 + 1}, **options)

@@ -8,6 +8,7 @@ from watching import until
 
 import corvo
 from corvo.admin import JobFilter
+from corvo.v1 import worker_pb2 as pb
 
 
 async def test_options_reach_the_job(client: corvo.Client, queue: str) -> None:
@@ -110,22 +111,10 @@ async def test_a_batch_adds_its_callback(client: corvo.Client, queue: str) -> No
     assert open_batch in [one.id async for one in client.batches.list("running")]
 
 
-async def test_a_chain_passes_results_on(client: corvo.Client, queue: str) -> None:
-    chain = corvo.Chain([corvo.ChainStep(f"{queue}-2", {"b": 2})], on_exit=corvo.ChainStep(f"{queue}-3"))
-    await client.enqueue(queue, {"a": 1}, chain=chain)
-    (first,) = await client.fetch([queue])
-    await client.ack(first.id, result={"r": 1})
-    (second,) = await client.fetch([f"{queue}-2"])
-    assert second.payload == {"b": 2, "previous_job_id": first.id, "previous_result": {"r": 1}}
-    info = await client.batches.chain((await client.job(second.id)).chain_id or "")
-    assert [step.queue for step in info.steps] == [queue, f"{queue}-2"]
-    assert (info.state, info.step) == ("running", 1)
-
-
 async def test_a_step_of_a_handler_ends_a_chain_or_an_iteration(client: corvo.Client, queue: str) -> None:
     committed: list[str] = []
 
-    @corvo.job(f"{queue}-chain", chain=corvo.Chain([corvo.ChainStep(f"{queue}-never")]))
+    @corvo.job(f"{queue}-chain")
     async def exits(task: dict[str, int], job: corvo.Job[dict[str, int]]) -> None:
         committed.append((await job.commit(exit_chain=True)).state)
 
@@ -133,7 +122,10 @@ async def test_a_step_of_a_handler_ends_a_chain_or_an_iteration(client: corvo.Cl
     def asks(task: int, job: corvo.SyncJob[int]) -> None:
         committed.append(job.commit(agent_status="hold", hold_reason="may I?").state)
 
-    first, agent = await client.enqueue(exits, {}), await client.enqueue(asks, 1)
+    # Only older clients create chains.
+    chain = pb.Chain(steps=[pb.ChainStep(queue=exits.queue), pb.ChainStep(queue=f"{queue}-never")])
+    (first,) = await client.enqueue_many([corvo.NewJob(pb.EnqueueRequest(queue=exits.queue, chain=chain))])
+    agent = await client.enqueue(asks, 1)
     async with corvo.Worker(client, [exits, asks]):
         await until(lambda: len(committed) == 2)
     assert sorted(committed) == ["completed", "held"]

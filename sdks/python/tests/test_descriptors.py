@@ -22,6 +22,7 @@ NOT_OFFERED = {
     "expire_after": "the same as expire_after_ms",
     "retry_base_delay_ms": "the same as retry_base_delay",
     "retry_max_delay_ms": "the same as retry_max_delay",
+    "chain": "durable steps replace chains",
     "chain_id": "an older form of chain",
     "chain_step": "an older form of chain",
     "chain_config_json": "an older form of chain",
@@ -82,11 +83,10 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
     wire: Any = Collecting()
     client = corvo.Client(Connection(wire))
     later, files = corvo.define_job("later", **LATER), [corvo.Artifact("a", "b")]
-    step = corvo.ChainStep(later, {})
-    await client.enqueue(later, 1, chain=corvo.Chain([step], step, step), unique_key="k", unique_period=1, checkpoint=1)
+    await client.enqueue(later, 1, unique_key="k", unique_period=1, checkpoint=1)
     await client.enqueue("q", 1, scheduled_at=datetime.now(UTC), parent_id="p", batch_id="b", traceparent="t")
     await client.enqueue("q", 1, depends_on=["j"], ignore_missing_dependencies=True, idempotency_key="k")
-    await client.enqueue("q", 1, callback_url="u", ending=corvo.Ending("dead", 1, "e", 1))
+    await client.enqueue("q", 1, callback_url="u")
     for sequence in (corvo.Sequence("k", "replace", max_delay=1), corvo.Sequence("k", "collect", size=2)):
         await client.enqueue("q", [1], flow=corvo.Flow(sequence=sequence))
     await client.enqueue_batch([corvo.add("q", 1)], corvo.Callback(later, 1))

@@ -82,12 +82,13 @@ def test_an_invalid_option_fails_in_a_call_and_in_a_definition(options: Any, mes
 def test_options_that_do_not_fit_together() -> None:
     def one(doc: Doc) -> None: ...
 
+    def with_callback(job: Any) -> None:
+        recorder().sync.enqueue_batch([], corvo.Callback(job))
+
     for message, make in {
         "payload must be a list": lambda: corvo.add("q", {}, flow=Flow(sequence=Sequence("k", "collect", size=2))),
-        "mode replace, which a chain step": lambda: corvo.add(
-            "q", 1, chain=corvo.Chain([corvo.ChainStep(corvo.define_job("r", flow=REPLACE))])
-        ),
-        "so give it a payload": lambda: corvo.add("q", 1, chain=corvo.Chain([corvo.ChainStep(summarize)])),
+        "mode replace, which a callback": lambda: with_callback(corvo.define_job("r", flow=REPLACE)),
+        "so give it a payload": lambda: with_callback(summarize),
         "remove flow.sequence": lambda: corvo.define_job("q", collect=Collect("k", 2), flow=REPLACE),
         "from 2 to 1000, not 1": lambda: corvo.define_job("q", collect=Collect(str, 1)),
         "must take a list": lambda: corvo.job("q", collect=Collect("k", 2))(one),
@@ -160,12 +161,6 @@ async def test_no_call_sends_an_option_that_the_server_would_ignore() -> None:
     with FakeServer(answer) as url, corvo.connect_sync(url) as sync:
         for field, call in [
             ("flow", lambda: sync.enqueue(summarize, doc)),
-            (
-                "flow",
-                lambda: sync.enqueue(
-                    "q", 1, chain=corvo.Chain([corvo.ChainStep("r")], on_exit=corvo.ChainStep(summarize, doc))
-                ),
-            ),
             ("flow", lambda: sync.enqueue_batch([corvo.add("q", 1)], corvo.Callback(summarize, doc))),
             ("time_limit_ms", lambda: sync.enqueue_many([corvo.add("q", 1), corvo.add(limited, 1)])),
             ("time_limit_ms", lambda: sync.batches.create(corvo.Callback(limited))),

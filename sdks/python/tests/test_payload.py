@@ -113,27 +113,12 @@ async def test_enqueue_refuses_what_the_worker_would_refuse(declared: Any, paylo
     assert client.added == []
 
 
-def test_steps_of_a_chain_may_lack_what_the_server_adds() -> None:
-    class Next(TypedDict):
-        previous_result: str
-
-    step = corvo.ChainStep(corvo.define_job("next", Next), {})
-    assert corvo.add("first", 1, chain=corvo.Chain([step]))._request.chain.steps[1].payload_json == "{}"
-
-
-def test_a_step_on_a_plain_queue_name_is_retried_with_jitter() -> None:
-    chain = corvo.add("first", 1, chain=corvo.Chain([corvo.ChainStep("next")]))._request.chain
-    assert chain.steps[1].options.retry_backoff == "equal_jitter"
-
-
-def test_steps_and_callbacks_are_checked_against_their_definitions() -> None:
+def test_callbacks_are_checked_against_their_definitions() -> None:
     typed, unique = corvo.define_job("typed", Address), corvo.define_job("unique", unique_key="k")
     with pytest.raises(ValueError, match=r"payload\.city is missing"):
-        corvo.add("first", 1, chain=corvo.Chain([corvo.ChainStep(typed, {})]))
-    with pytest.raises(ValueError, match=r"payload\.city is missing"):
         recorder().sync.enqueue_batch([], corvo.Callback(typed, {}))
-    with pytest.raises(ValueError, match="'unique' has unique_key, which a chain step or a callback cannot have"):
-        corvo.add("first", 1, chain=corvo.Chain([corvo.ChainStep(unique)]))
+    with pytest.raises(ValueError, match="'unique' has unique_key, which a callback cannot have"):
+        recorder().sync.enqueue_batch([], corvo.Callback(unique))
 
 
 @dataclass
@@ -287,31 +272,19 @@ def test_an_option_that_would_change_its_meaning_is_rejected(options: Any) -> No
         corvo.add("q", 1, **options)
 
 
-@dataclass
-class Publish:
-    previous_result: Upload | None = None
-
-
 async def test_handlers_receive_what_their_types_promise(client: corvo.Client, queue: str) -> None:
-    received: asyncio.Queue[Publish] = asyncio.Queue()
-
     @corvo.job(queue)
     async def echo(upload: Upload | None, job: corvo.Job) -> Upload | None:
         await job.sleep_until("past", datetime(2020, 1, 1, tzinfo=UTC))
         return upload
 
-    @corvo.job(corvo.define_job(f"{queue}.next"))
-    async def publish(task: Publish) -> None:
-        received.put_nowait(task)
-
     @corvo.job(f"{queue}.empty")
     async def empty(task: dict[str, int] | None) -> dict[str, int] | None:
         return task
 
-    upload, chain = Upload(b"%PDF\xe2\xe3"), corvo.Chain([corvo.ChainStep(publish, Publish())])
-    async with corvo.Worker(client, [echo, publish, empty]):
-        assert await client.call(echo, upload, chain=chain, scheduled_at=datetime.now(UTC)) == upload
-        assert await received.get() == Publish(upload)
+    upload = Upload(b"%PDF\xe2\xe3")
+    async with corvo.Worker(client, [echo, empty]):
+        assert await client.call(echo, upload, scheduled_at=datetime.now(UTC)) == upload
         assert [await client.call(empty, one) for one in ({}, None)] == [{}, None]
 
 

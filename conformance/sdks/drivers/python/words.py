@@ -43,13 +43,6 @@ def options(words: dict[str, Any] | None) -> Any:
         found["agent"] = corvo.Agent(**keywords(found["agent"]))
     if "flow" in found:
         found["flow"] = flow(found["flow"])
-    if "chain" in found:
-        chain = keywords(found["chain"])
-        chain["then"] = [step(one) for one in chain["then"]]
-        for name in ("on_failure", "on_exit"):
-            if name in chain:
-                chain[name] = step(chain[name])
-        found["chain"] = corvo.Chain(**chain)
     return found
 
 
@@ -72,10 +65,6 @@ def definition(words: dict[str, Any]) -> Any:
         return words["queue"]
     collect = corvo.Collect(**keywords(words["collect"])) if "collect" in words else None
     return corvo.define_job(words["queue"], collect=collect, **options(words.get("defined")))
-
-
-def step(words: dict[str, Any]) -> corvo.ChainStep:
-    return corvo.ChainStep(definition(words), **{name: words[name] for name in ("payload",) if name in words})
 
 
 def callback(words: dict[str, Any] | None) -> corvo.Callback | None:

@@ -50,13 +50,7 @@ from .job import (
     define_job as define_job,
     job as job,
 )
-from .job_options import (
-    Agent as Agent,
-    Chain as Chain,
-    ChainStep as ChainStep,
-    Ending as Ending,
-    EnqueueOptions as EnqueueOptions,
-)
+from .job_options import Agent as Agent, EnqueueOptions as EnqueueOptions
 from .job_ref import IdempotencyKey as IdempotencyKey, JobRef as JobRef, UniqueJob as UniqueJob
 from .jsonable import jsonable as jsonable
 from .outcome import (

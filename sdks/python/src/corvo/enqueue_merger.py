@@ -27,7 +27,6 @@ _FRAMES_MAX = 2
 _STATUS = {
     pb.ENQUEUE_OUTCOME_SCHEDULED: "scheduled",
     pb.ENQUEUE_OUTCOME_DUPLICATE: "duplicate",
-    pb.ENQUEUE_OUTCOME_ENDED: "ended",
     pb.ENQUEUE_OUTCOME_MERGED: "merged",
 }
 

@@ -36,8 +36,8 @@ class Enqueued:
 
     Attributes:
         id: The new job's ID. For a duplicate or a merged request, it is the ID of the existing job.
-        status: Whether the job can run now (`pending`), runs later (`scheduled`), already existed (`duplicate`), was
-            merged into the latest job of its sequence (`merged`), or was stored with the option `ending` (`ended`).
+        status: Whether the job can run now (`pending`), runs later (`scheduled`), already existed (`duplicate`), or
+            was merged into the latest job of its sequence (`merged`).
     """
 
     id: str

@@ -1,7 +1,7 @@
 """The options of a job, and how each one maps to a field of `EnqueueRequest`.
 
-To add an option, add it to `JobOptions` and to `OPTION_FIELDS`. Definitions, schedules, chains and the outbox all use
-that table.
+To add an option, add it to `JobOptions` and to `OPTION_FIELDS`. Definitions, schedules, callbacks and the outbox all
+use that table.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict, get_args
+from typing import TYPE_CHECKING, Any, Generic, TypedDict, get_args
 
 from typing_extensions import TypeVar
 
@@ -19,7 +19,7 @@ from corvo.v1 import worker_pb2 as pb
 
 from .conversions import Duration, items, millis, one_of, queue_name, remaining, seconds, short, timestamp, whole
 from .flow import DAY, Flow, encode_flow, merged, merging_mode
-from .payload import MISSING, Codec, object_json, optional_json, parsed
+from .payload import MISSING, Codec, object_json, optional_json
 from .trace import active_traceparent
 from .types_gen import Backoff, Priority
 
@@ -29,19 +29,7 @@ if TYPE_CHECKING:
 In = TypeVar("In", default=Any)
 
 _LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
-_AFTER_SUCCESS = ("previous_job_id", "previous_result")
-_AFTER_FAILURE = ("failed_job_id", "failed_step", "error")
-_NOT_MERGEABLE = (
-    "unique_key",
-    "depends_on",
-    "batch_id",
-    "chain",
-    "agent",
-    "scheduled_at",
-    "callback_url",
-    "creator",
-    "ending",
-)
+_NOT_MERGEABLE = ("unique_key", "depends_on", "batch_id", "agent", "scheduled_at", "callback_url", "creator")
 """The options that a job cannot have if its sequence may merge it into another job."""
 DEFAULT_BACKOFF = "equal_jitter"
 """With jitter, jobs that failed together are not retried together. The server's own default has none."""
@@ -77,7 +65,6 @@ class JobOptions(TypedDict, Generic[In], total=False):
         batch_id: Adds the job to an open batch from `client.batches.create`.
         depends_on: The IDs of up to 1,000 jobs that must complete before this job can run. They must exist.
         ignore_missing_dependencies: Treats a job in `depends_on` as completed if it was already deleted or purged.
-        chain: Makes this job the first step of a chain.
         agent: Makes this an agent job, which runs in iterations (see `Continue`).
         traceparent: The W3C trace context that the worker's span continues. Default: the active OpenTelemetry span.
         callback_url: A URL of up to 2,048 bytes that receives a POST when the job is completed, dead or cancelled.
@@ -102,7 +89,6 @@ class JobOptions(TypedDict, Generic[In], total=False):
     batch_id: str
     depends_on: Sequence[str]
     ignore_missing_dependencies: bool
-    chain: Chain
     agent: Agent
     traceparent: str
     callback_url: str
@@ -118,28 +104,10 @@ class EnqueueOptions(JobOptions, total=False):
         idempotency_key: A key of 1 to 255 bytes. While the job is unfinished, and for at least 24 hours,
             another enqueue with this key adds nothing and returns the first
             job, whatever its payload and options.
-        ending: Imports a job that another system has already processed. It is stored with this outcome, and never runs.
     """
 
     request_id: str
     idempotency_key: str
-    ending: Ending
-
-
-@dataclass(frozen=True, slots=True)
-class Ending:
-    """The outcome of a job that another system has already processed.
-
-    Attributes:
-        result: The result of a completed job, at most 256 KiB as JSON.
-        error: Why the job is dead or cancelled.
-        attempts: How many attempts it had.
-    """
-
-    state: Literal["completed", "dead", "cancelled"]
-    result: Any = MISSING
-    error: str = ""
-    attempts: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,42 +123,6 @@ class Agent:
     max_iterations: int | None = None
     max_cost_usd: float | None = None
     iteration_timeout: Duration | None = None
-
-
-@dataclass(frozen=True, slots=True, init=False)
-class ChainStep:
-    """One job of a chain.
-
-    `payload` must be an object; the server adds `previous_job_id` and `previous_result` to it. To receive them
-    in a dataclass or a model, declare them as fields with an empty default, such as None.
-
-    The job gets the options of its definition. Options that tie a job to others or to a point in time, such as
-    `unique_key`, `depends_on` and `scheduled_at`, cannot apply to it, and raise `ValueError`.
-    """
-
-    job: JobDefinition[Any, Any] | str
-    payload: Any
-
-    # If the class were generic, type checkers would infer `Any` from the call that takes it.
-    def __init__(self, job: JobDefinition[In, Any] | str, payload: In = MISSING) -> None:
-        object.__setattr__(self, "job", job)
-        object.__setattr__(self, "payload", payload)
-
-
-@dataclass(frozen=True, slots=True)
-class Chain:
-    """The jobs that follow a job. The server enqueues each step when the previous step has completed.
-
-    Attributes:
-        then: The steps after the first. There must be at least one.
-        on_failure: A job to enqueue if a step is dead. The server adds `failed_job_id`, `failed_step` and `error` to
-            its payload.
-        on_exit: A job to enqueue after the last step has completed, or after a step has left the chain early.
-    """
-
-    then: Sequence[ChainStep]
-    on_failure: ChainStep | None = None
-    on_exit: ChainStep | None = None
 
 
 def queue_of(job: JobDefinition[Any, Any] | str) -> str:
@@ -235,17 +167,17 @@ def flow_of(
 
 
 def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOptions:
-    """The options of a definition, for a step of a chain or the callback of a batch."""
+    """The options of a definition, for the callback of a batch."""
     if isinstance(job, str):
         return pb.JobOptions(retry_backoff=DEFAULT_BACKOFF)
     if unusable := ", ".join(sorted(job.options.keys() - _LATER_OPTIONS)):
         remedy = "Use a definition without that option here."
-        raise ValueError(f"job {job.queue!r} has {unusable}, which a chain step or a callback cannot have. {remedy}")
+        raise ValueError(f"job {job.queue!r} has {unusable}, which a callback cannot have. {remedy}")
     request = enqueue_request(job.queue, MISSING, {**job.options, "flow": flow_of(job, payload, None)})
     if mode := merging_mode(request.flow):
         remedy = "Use the mode append or cancel here."
         raise ValueError(
-            f"job {job.queue!r} has the sequence mode {mode}, which a chain step or a callback cannot have. {remedy}"
+            f"job {job.queue!r} has the sequence mode {mode}, which a callback cannot have. {remedy}"
         )
     return pb.JobOptions(**{field.name: value for field, value in request.ListFields() if field.name in _LATER_FIELDS})
 
@@ -274,8 +206,6 @@ def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: Job
         if "retry_base_delay" in fields and millis("backoff_base", options["backoff_base"]) > 600_000:
             fields.setdefault("retry_max_delay", "0s")
         request.MergeFrom(pb.EnqueueRequest(**fields))
-        if request.chain.steps:
-            request.chain.steps[0].MergeFrom(pb.ChainStep(queue=request.queue))
     if has_flow:
         _check_merging(request, options)
     if not request.traceparent and (active := active_traceparent()):
@@ -319,34 +249,6 @@ def _backoff_max(name: str, value: Duration) -> str:
     return "0s" if value == math.inf else _duration(name, value)
 
 
-def _chain(chain: Chain) -> pb.Chain:
-    """The first step stands for the job itself, whose queue the caller fills in."""
-    if not chain.then:
-        raise ValueError("a chain must have at least one step in `then`")
-
-    return pb.Chain(
-        steps=[pb.ChainStep(), *(_chain_step(f"then[{i}]", one, _AFTER_SUCCESS) for i, one in enumerate(chain.then))],
-        on_failure=_chain_step("on_failure", chain.on_failure, _AFTER_FAILURE) if chain.on_failure else None,
-        on_exit=_chain_step("on_exit", chain.on_exit, _AFTER_SUCCESS) if chain.on_exit else None,
-    )
-
-
-def _chain_step(name: str, step: ChainStep, added: Sequence[str]) -> pb.ChainStep:
-    """Converts one step. `added` lists the fields that the server adds to its payload, unless it already has them."""
-    job, payload = step.job, step.payload
-    # A payload that needs fields from the server is incomplete, so only the worker can check its type.
-    is_partial = isinstance(payload, dict) and not isinstance(job, str) and job.payload.has_field(added)
-    text = payload_text(queue_of(job) if is_partial else job, payload)
-    options = later_options(job, payload)
-    if text not in ("", "null") and not text.startswith("{"):
-        problem = f"chain.{name}.payload must be a JSON object, because the server adds fields to it"
-        raise ValueError(f"{problem}; put the value into a dataclass or a dictionary")
-    # An instance of a class cannot leave a field out, and its placeholder would hide the server's value.
-    if empty := [field for field in added if not getattr(payload, field, True)]:
-        text = object_json({key: value for key, value in parsed(text).items() if key not in empty}, "payload")
-    return pb.ChainStep(queue=queue_of(job), payload_json=text, options=options)
-
-
 def _agent(agent: Agent) -> pb.AgentConfig:
     timeout = agent.iteration_timeout
     return pb.AgentConfig(
@@ -354,11 +256,6 @@ def _agent(agent: Agent) -> pb.AgentConfig:
         max_cost_usd=agent.max_cost_usd or 0,
         iteration_timeout="" if timeout is None else f"{millis('iteration_timeout', timeout)}ms",
     )
-
-
-def _ending(ending: Ending) -> pb.JobEnding:
-    result = optional_json(ending.result, "result")
-    return pb.JobEnding(state=ending.state, result_json=result, error=ending.error, attempts=ending.attempts)
 
 
 def _unchanged(_: str, value: Any) -> Any:
@@ -384,14 +281,12 @@ OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
     "batch_id": ("batch_id", _unchanged),
     "depends_on": ("depends_on", items),
     "ignore_missing_dependencies": ("ignore_missing_dependencies", _unchanged),
-    "chain": ("chain", lambda _, value: _chain(value)),
     "agent": ("agent", lambda _, value: _agent(value)),
     "traceparent": ("traceparent", _unchanged),
     "callback_url": ("callback_url", _unchanged),
     "creator": ("creator", _unchanged),
     "request_id": ("request_id", partial(short, most=128)),
     "idempotency_key": ("idempotency_key", _key),
-    "ending": ("ending", lambda _, value: _ending(value)),
 }
 """For each of `EnqueueOptions`, its field in the request, and a function that checks and converts its value."""
 

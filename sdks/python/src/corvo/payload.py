@@ -10,7 +10,7 @@ import dataclasses
 import json
 import math
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from datetime import date, datetime, timedelta
 from functools import cached_property, partial
@@ -169,11 +169,6 @@ class Codec(Generic[T]):
     def type_name(self) -> str:
         """The declared type, for error messages."""
         return self.declared.__name__ if isinstance(self.declared, type) else str(self.declared)
-
-    def has_field(self, names: Iterable[str]) -> bool:
-        """Whether the type is a class with one of these fields."""
-        classes = getattr(self.declared, "__mro__", ())
-        return any(name in getattr(one, "__annotations__", ()) for one in classes for name in names)
 
 
 class _Unserializable(TypeError):

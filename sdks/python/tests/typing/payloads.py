@@ -58,8 +58,7 @@ async def right(client: corvo.Client) -> None:
     await client.enqueue(collecting, Resize(1))
     await client.enqueue(mail, Mail(to="ada"))
     await resize(Resize(1))
-    steps = corvo.Chain([corvo.ChainStep(resize, Resize(1)), corvo.ChainStep(mail, Mail(to="")), corvo.ChainStep("q")])
-    await client.enqueue_batch([corvo.add(resize, Resize(1), chain=steps)], corvo.Callback(resize, Resize(1)))
+    await client.enqueue_batch([corvo.add(resize, Resize(1))], corvo.Callback(resize, Resize(1)))
     await testing.work(collecting, [Resize(1)])
 
 
@@ -77,8 +76,6 @@ async def wrong(client: corvo.Client, sync: corvo.SyncClient, tx: object) -> Non
     sync.call(resize, 5)  # wrong
     sync.schedules.put("a", "@daily", resize, 5)  # wrong
     corvo.add(resize, 5)  # wrong
-    corvo.ChainStep(resize, 5)  # wrong
-    corvo.Chain([corvo.ChainStep(resize, 5)])  # wrong
     outbox.add(tx, resize, 5)  # wrong
     outbox.row(resize, 5)  # wrong
     await outbox.add_async(tx, resize, 5)  # wrong

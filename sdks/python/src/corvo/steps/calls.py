@@ -281,7 +281,7 @@ class Steps:
             undo: Reverses the child's work, like the `undo` of `step`. It runs after the child has finished, unless
                 the child has rolled back with its own undos. So if the child's step voids a charge and this undo
                 refunds it, only one of them runs. You cannot combine it with `detached`.
-            **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on`, `chain` or `batch_id`.
+            **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on` or `batch_id`.
         """
         execution = await self._enter(name)
         write = _child(name, job, payload, detached, payload_may_vary, uncancellable, options)

@@ -22,7 +22,7 @@ from .rollback import ROLLBACK
 _STEPS_MAX = 10_000
 _JOB_CANCELLED = {"state": pb.STEP_STATE_CANCELLED, "error_reason": "JOB_CANCELLED", "error": "The job was cancelled."}
 _STEP_CANCELLED = {**_JOB_CANCELLED, "error_reason": "STEP_CANCELLED", "error": "The handler cancelled the step."}
-_NOT_FOR_CHILDREN = ("unique_key", "idempotency_key", "depends_on", "chain", "batch_id", "parent_id", "request_id")
+_NOT_FOR_CHILDREN = ("unique_key", "idempotency_key", "depends_on", "batch_id", "parent_id", "request_id")
 
 
 class InMemorySteps:
