@@ -15,6 +15,7 @@ from typing import Any
 
 from corvo.v1 import auth_pb2 as auth, worker_pb2 as pb
 
+INFO = pb.GetServerInfoResponse(features=["flow"])
 _REQUESTS = {
     "StreamLifecycle": pb.LifecycleStreamRequest,
     "Heartbeat": pb.HeartbeatRequest,
@@ -37,14 +38,27 @@ class Code(Enum):
     DEADLINE_EXCEEDED = 504
 
 
+def accept(method: str, request: Any) -> Any:
+    """Gives each job its payload as its ID."""
+    if method == "Enqueue":
+        return pb.EnqueueResponse(job_id=request.payload_json)
+    job_ids = [item.payload_json for item in request.enqueues]
+    return pb.LifecycleStreamResponse(
+        enqueued_job_ids=job_ids, enqueue_outcomes=[pb.ENQUEUE_OUTCOME_PENDING] * len(job_ids)
+    )
+
+
 class FakeServer:
     """`answer(method, request)` returns a message, a `Code`, or the `HTTPStatus` of a proxy's own error page.
 
     As a context manager it gives its URL. With the URL of a `leader`, it acts as a follower of that server: it names it
-    in each response, and forwards the calls of a probe.
+    in each response, and forwards the calls of a probe. Otherwise it answers `GetServerInfo` itself, unless
+    `passes_info` leaves that to `answer`.
     """
 
-    def __init__(self, answer: Callable[[str, Any], Any], leader: str | None = None) -> None:
+    def __init__(
+        self, answer: Callable[[str, Any], Any], leader: str | None = None, *, passes_info: bool = False
+    ) -> None:
         self.connections: list[socket.socket] = []
         fake = self
 
@@ -64,9 +78,9 @@ class FakeServer:
                     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(forwarded) as response:
                         return self.respond(200, "application/proto", response.read())
                 request = _REQUESTS[method].FromString(body)
-                if method == "StreamLifecycle" and request.HasField("watch_leases"):  # like a server without it
+                if method == "StreamLifecycle" and request.HasField("watch_leases"):  # No lease is ever lost.
                     return self.respond(200, "application/proto", b"")
-                said = answer(method, request)
+                said = INFO if method == "GetServerInfo" and not passes_info else answer(method, request)
                 if isinstance(said, HTTPStatus):
                     return self.respond(said, "text/html", b"<h1>Sorry</h1>")
                 if isinstance(said, Code):

@@ -8,21 +8,11 @@ from http import HTTPStatus
 from typing import Any
 
 import pytest
-from fake_server import Code, FakeServer
+from fake_server import Code, FakeServer, accept
 from watching import until
 
 import corvo
 from corvo.v1 import worker_pb2 as pb
-
-
-def accept(method: str, request: Any) -> Any:
-    """Gives each job its payload as its ID."""
-    if method == "Enqueue":
-        return pb.EnqueueResponse(job_id=request.payload_json)
-    job_ids = [item.payload_json for item in request.enqueues]
-    return pb.LifecycleStreamResponse(
-        enqueued_job_ids=job_ids, enqueue_outcomes=[pb.ENQUEUE_OUTCOME_PENDING] * len(job_ids)
-    )
 
 
 async def enqueue_each(client: corvo.Client, count: int) -> None:
@@ -108,7 +98,7 @@ async def test_calls_wait_for_a_connection_within_their_timeout_but_those_of_lea
             answers.wait(60)
         return pb.GetServerInfoResponse()  # an empty message fits every method
 
-    with FakeServer(answer) as url:
+    with FakeServer(answer, passes_info=True) as url:
         async with corvo.connect(url, timeout=60) as client:
             calls = asyncio.gather(*(client.server_info() for _ in range(50)))
             await until(lambda: len(arrived) >= 32)

@@ -63,7 +63,7 @@ class Collecting:
 
     async def unary(self, path: str, request: Message, response: Any, *_: object) -> Any:
         if type(request) is pb.GetServerInfoRequest:
-            return response(features=["flow", "time_limit"])
+            return response(features=["flow"])
         self.note(request)
         return response()
 

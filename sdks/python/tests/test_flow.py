@@ -142,46 +142,6 @@ async def test_the_server_accepts_a_row_of_the_outbox(client: corvo.Client, serv
     assert corvo.jsonable(job)["flow"]["limits"] == {queue: {"key": "k", "cost": 2}}
 
 
-async def test_no_call_sends_an_option_that_the_server_would_ignore() -> None:
-    methods: list[str] = []
-    features: list[str] = []
-
-    def answer(method: str, request: Any) -> Any:
-        methods.append(method)
-        if method == "StreamLifecycle":
-            ids = ["j"] * len(request.enqueues)
-            return pb.LifecycleStreamResponse(
-                enqueued_job_ids=ids, enqueue_outcomes=[pb.ENQUEUE_OUTCOME_PENDING for _ in ids]
-            )
-        return (
-            pb.GetServerInfoResponse(features=features) if method == "GetServerInfo" else pb.EnqueueResponse(job_id="j")
-        )
-
-    doc, limited = Doc("acme"), corvo.define_job("q", time_limit=1)
-    with FakeServer(answer) as url, corvo.connect_sync(url) as sync:
-        for field, call in [
-            ("flow", lambda: sync.enqueue(summarize, doc)),
-            ("flow", lambda: sync.enqueue_batch([corvo.add("q", 1)], corvo.Callback(summarize, doc))),
-            ("time_limit_ms", lambda: sync.enqueue_many([corvo.add("q", 1), corvo.add(limited, 1)])),
-            ("time_limit_ms", lambda: sync.batches.create(corvo.Callback(limited))),
-            ("time_limit_ms", lambda: sync.schedules.put("s", "@daily", limited, 1)),
-            ("time_limit_ms", lambda: sync.commit("j", add=[corvo.add(limited, 1)])),
-        ]:
-            with pytest.raises(corvo.CorvoError, match="upgrade the server") as raised:
-                call()
-            assert (raised.value.reason, raised.value.field) == ("UNSUPPORTED", field)
-        assert set(methods) == {"GetServerInfo"}
-
-        async with corvo.connect(url) as client:
-            scheduled = corvo.job(limited, schedule=corvo.Cron("@daily"))(lambda: None)
-            with pytest.raises(corvo.CorvoError, match="does not support the option time_limit"):
-                await corvo.Worker(client, [scheduled], schedule_set="app", shutdown_signals=False).run()
-            methods.clear()
-            features.append("flow")
-            await asyncio.gather(*(client.with_options(tries=2).enqueue(summarize, doc) for _ in range(20)))
-        assert methods.count("GetServerInfo") == 1
-
-
 @pytest.mark.parametrize(
     ("end", "method", "tokens"),
     [("return", "StreamLifecycle", (3, 0)), ("raise", "Fail", (3, 0)), ("429", "Release", (3, 30_000))],

@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import asyncio
 import math
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime

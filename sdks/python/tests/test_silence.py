@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from fake_server import FakeServer
+from fake_server import INFO, FakeServer
 
 import corvo
 from corvo.v1 import worker_pb2 as pb
@@ -23,7 +23,7 @@ def node(name: str, delay: float = 0.0) -> FakeServer:
         if method == "StreamLifecycle":
             return pb.LifecycleStreamResponse(enqueued_job_ids=[name], enqueue_outcomes=[pb.ENQUEUE_OUTCOME_PENDING])
         if method != "Enqueue":
-            return pb.GetServerInfoResponse()
+            return INFO
         time.sleep(delay)
         return pb.EnqueueResponse(job_id=name)
 
@@ -34,7 +34,7 @@ def node(name: str, delay: float = 0.0) -> FakeServer:
 def cut_off() -> Iterator[str]:
     """The URL of a node that accepts connections, but serves nothing."""
     over = threading.Event()
-    with FakeServer(lambda *_: over.wait() and pb.GetServerInfoResponse()) as url:
+    with FakeServer(lambda *_: over.wait() and INFO, passes_info=True) as url:
         yield url
         over.set()
 

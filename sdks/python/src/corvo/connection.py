@@ -2,34 +2,42 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 import uuid
-from collections.abc import AsyncGenerator, Callable, Iterable, Iterator
+from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from google.protobuf.message import Message
 
 from corvo.v1.worker_pb2 import (
-    EnqueueRequest,
     GetServerInfoRequest,
-    JobOptions,
+    GetServerInfoResponse,
     LifecycleStreamRequest,
     LifecycleStreamResponse,
 )
 
 from .endpoint import method_path
 from .errors import CorvoError, error_of, is_temporary, unavailable
-from .features import Features, features_of
 from .http1 import Metadata
 from .retry import Backoff
 from .servers import Servers
-from .wire import Wire
+from .threads import PerLoop
+from .wire import Awaiting, Wire
 
 SDK_NAME = "corvo-python"
 SDK_VERSION = "0.5.0"
 
 Response = TypeVar("Response", bound=Message)
+
+
+class ServerCheck:
+    """Whether a client has seen that its server is new enough, and the lookup that is finding that out."""
+
+    def __init__(self) -> None:
+        self.has_passed = False
+        self.lookups: PerLoop[set[asyncio.Task[None]]] = PerLoop(set)
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +51,7 @@ class Connection:
         tries: How many times a request is tried at most.
         validate_only: Whether changes are dry runs.
         min_index: The log index that reads must include.
-        features: The optional features that the server is known to support.
+        server_check: The state of `reject_old_server`, which the copies of a connection share.
     """
 
     wire: Wire
@@ -56,7 +64,7 @@ class Connection:
     bearer_token: str | Callable[[], str] | None = None
     validate_only: bool = False
     min_index: int = 0
-    features: Features = field(default_factory=Features)
+    server_check: ServerCheck = field(default_factory=ServerCheck)
 
     def metadata(self) -> Metadata:
         """Returns the headers with the credentials and the SDK's name and version."""
@@ -105,10 +113,27 @@ class Connection:
                 was_unknown = was_unknown or error.outcome_unknown
             await self.wire.sleep(wait)
 
-    async def require_features(self, jobs: Iterable[EnqueueRequest | JobOptions]) -> None:
-        """Raises `CorvoError` with the reason `UNSUPPORTED` if the server would ignore an option of these jobs."""
-        if needed := features_of(jobs):
-            await self.features.require(self, needed)
+    async def reject_old_server(self) -> None:
+        """Call this before creating jobs, because Corvo 0.3 would ignore the options that it does not know."""
+        if self.server_check.has_passed:
+            return
+        until = time.monotonic() + self.timeout
+        if isinstance(self.wire, Awaiting):  # A burst of first enqueues shares one lookup, if that succeeds.
+            if lookups := self.server_check.lookups.get():
+                await asyncio.wait(lookups, timeout=self.timeout)
+            else:
+                lookups.add(lookup := asyncio.create_task(self._check_server(until)))
+                lookup.add_done_callback(lookups.discard)
+                await lookup
+        if not self.server_check.has_passed:
+            await self._check_server(until)
+
+    async def _check_server(self, until: float) -> None:
+        info = await self.call(GetServerInfoRequest(), GetServerInfoResponse, timeout=until - time.monotonic())
+        if not info.features:
+            problem = f"this SDK needs Corvo 0.5 or newer, but the server is version {info.server_version or 'unknown'}"
+            raise error_of(f"{problem}; upgrade the server", reason="UNSUPPORTED", code="unimplemented")
+        self.server_check.has_passed = True
 
     async def exchange(self, frame: LifecycleStreamRequest, timeout: float) -> LifecycleStreamResponse:
         """Sends one frame as a call. Its `retry_id` makes it safe to repeat."""

@@ -133,8 +133,8 @@ class EnqueueCalls(Calls):
         return added
 
     async def _check(self, requests: Sequence[pb.EnqueueRequest]) -> None:
-        """Asks the server about its features and its payload limit, but only if these jobs depend on them."""
-        await self._connection.require_features(requests)
+        """Rejects an old server, and asks for the server's payload limit if one of these jobs is large."""
+        await self._connection.reject_old_server()
         for one in requests:
             if one.ByteSize() > PAYLOAD_BYTES_DEFAULT:
                 info = await self._connection.call(pb.GetServerInfoRequest(), pb.GetServerInfoResponse)
@@ -143,11 +143,11 @@ class EnqueueCalls(Calls):
 
 
 async def callback_fields(connection: Connection, callback: Callback | None) -> dict[str, Any]:
-    """Returns the request fields that describe a batch's callback. Raises if the server would ignore its options."""
+    """Returns the request fields that describe a batch's callback. Raises if the server is too old."""
     if callback is None:
         return {}
     text, options = payload_text(callback.job, callback.payload), later_options(callback.job, callback.payload)
-    await connection.require_features([options])
+    await connection.reject_old_server()
     return {"callback_queue": queue_of(callback.job), "callback_payload_json": text, "callback_options": options}
 
 

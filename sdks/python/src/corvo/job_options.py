@@ -176,9 +176,7 @@ def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOpt
     request = enqueue_request(job.queue, MISSING, {**job.options, "flow": flow_of(job, payload, None)})
     if mode := merging_mode(request.flow):
         remedy = "Use the mode append or cancel here."
-        raise ValueError(
-            f"job {job.queue!r} has the sequence mode {mode}, which a callback cannot have. {remedy}"
-        )
+        raise ValueError(f"job {job.queue!r} has the sequence mode {mode}, which a callback cannot have. {remedy}")
     return pb.JobOptions(**{field.name: value for field, value in request.ListFields() if field.name in _LATER_FIELDS})
 
 

@@ -22,8 +22,8 @@ from .worker_options import WorkerOptions
 
 _DELAY_S = 0.25
 """How long a job runs before the worker starts to watch, so that short jobs cost no extra requests."""
-_UNSUPPORTED_S = 60.0
-"""The wait after a server has shown that it does not support the poll."""
+_REJECTED_S = 60.0
+"""The wait after the server has rejected the poll."""
 _ANSWER_S = 30.0
 
 
@@ -68,13 +68,11 @@ class LeaseWatch:
             try:
                 answer = run(self._connection.exchange(poll, self._options.wait + _ANSWER_S))
             except CorvoError as error:
-                self._wire.pause(_UNSUPPORTED_S if final(error) else self._connection.backoff.wait(failures))
+                self._wire.pause(_REJECTED_S if final(error) else self._connection.backoff.wait(failures))
                 failures += 1
                 continue
             failures = 0
-            if not answer.HasField("lease_revision"):
-                self._wire.pause(_UNSUPPORTED_S)
-            elif answer.lease_revision != revision:
+            if answer.lease_revision != revision:
                 revision = answer.lease_revision
                 self._changed()
 

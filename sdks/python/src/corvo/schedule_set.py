@@ -68,7 +68,7 @@ class ScheduleSet:
         was_accepted = False
         while self._name and not stopping.is_set():
             try:
-                await connection.require_features(one.job for one in self._request.schedules)
+                await connection.reject_old_server()
                 response = await connection.call(self._request, pb.DeclareSchedulesResponse)
                 was_accepted = True
                 await asyncio.sleep(response.repeat_after_ms / 1000)

@@ -89,9 +89,7 @@ class _Recording:
             batch_pb2.SealBatchRequest: lambda _: batch_pb2.SealBatchResponse(),
             pb.CommitRequest: self._commit,
             pb.HeartbeatRequest: self._heartbeat,
-            pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(
-                features=["flow", "time_limit", "steps", "output"]
-            ),
+            pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(features=["flow"]),
         }
 
     async def unary(

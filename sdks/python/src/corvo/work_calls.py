@@ -348,7 +348,8 @@ class WorkCalls(EnqueueCalls):
             WrongStateError: The job is not leased.
         """
         jobs = [one._request for one in add]
-        await self._check(jobs)
+        if jobs:
+            await self._check(jobs)
         if len(split(jobs)) > 1:
             message = "a commit can add at most 10,000 jobs or 15 MiB; split the jobs over several commits"
             raise error_of(message, reason="TOO_LARGE", code="invalid_argument", field="jobs")

@@ -24,12 +24,11 @@ from google.protobuf.message import Message
 from corvo.v1.worker_pb2 import FetchBatchJob
 
 from ..attempt import Next, attempt, call_handler
-from ..connection import Connection
+from ..connection import Connection, ServerCheck
 from ..delivery import Job, LeaseState
 from ..errors import CorvoError, Interrupted, JobCancelledError
 from ..exits import contain_exits
 from ..failures import described
-from ..features import Features
 from ..http1 import Metadata
 from ..job import JobDefinition
 from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome
@@ -99,7 +98,7 @@ class _Child:
     def __init__(self, pipes: Pipes, send: Sender, setup: Setup) -> None:
         self._pipes, self._send, self._setup = pipes, send, setup
         self._lease = LeaseState()
-        self._cache, self._features = RecordCache(), Features()
+        self._cache, self._server_check = RecordCache(), ServerCheck()
         self._runner = asyncio.Runner()
         self._interrupts = Interrupts()
         self._context: StepContext | None = None
@@ -184,7 +183,7 @@ class _Child:
         if loop := running_loop():
             self._task = asyncio.current_task()
             contain_exits(loop)
-        connection = Connection(wire, tries=1, features=self._features)
+        connection = Connection(wire, tries=1, server_check=self._server_check)
         host = StepHost(connection, loop, self._cache, stuck_grace=self._setup.stuck_grace, is_in_process=True)
         host.on_interrupt = lambda _, grace: host.loop.call_later(grace, give_up)
         self._context = context = StepContext(host, FetchBatchJob.FromString(assignment.job), self._lease)

@@ -130,11 +130,9 @@ class StepHost:
                 post(self._loop, close)
 
     async def _write_steps(self, updates: list[step_pb2.StepUpdate]) -> Sequence[step_pb2.StepUpdateResult]:
-        await self.connection.features.require(self.connection, {"steps"})
         request = step_pb2.WriteStepsRequest(updates=updates)
         return (await self.connection.call(request, step_pb2.WriteStepsResponse)).results
 
     async def _append_output(self, chunks: list[output_pb2.OutputChunk]) -> Sequence[output_pb2.OutputChunkResult]:
-        await self.connection.features.require(self.connection, {"output"})
         request = output_pb2.AppendOutputRequest(chunks=chunks)
         return (await self.connection.call(request, output_pb2.AppendOutputResponse)).results
