@@ -15,7 +15,7 @@ const places = [
   ["package-lock.json", /("@corvo\/[\w-]+": "|"name": "(?:@corvo\/[\w-]+|corvo)",\n +"version": ")\d[^"]*/g],
   ["go.mod", inGo],
   ["sdks/go/transport.go", /(sdkVersion = ")\d[^"]*/g],
-  ["sdks/python/src/corvo/connection.py", /(SDK_VERSION = ")\d[^"]*/g],
+  ["sdks/python/src/corvo/_transport/connection.py", /(SDK_VERSION = ")\d[^"]*/g],
   ["sdks/typescript/src/transport-options.ts", /(sdkVersion = ")\d[^"]*/g],
   ["packages/protocol/src/formats.ts", /(corvoVersion = ")\d[^"]*/g],
   ["server/src/util/version.ts", /(Version = ")\d[^"]*/g],

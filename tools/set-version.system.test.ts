@@ -17,7 +17,7 @@ test("another version reaches packages for each registry, the server and the Hel
       "sdks/typescript/src/transport-options.ts",
       "sdks/go/go.mod",
       "sdks/go/transport.go",
-      "sdks/python/src/corvo/connection.py",
+      "sdks/python/src/corvo/_transport/connection.py",
       "packages/protocol/src/formats.ts",
       "server/src/util/version.ts",
       "deploy/helm/corvo/Chart.yaml",

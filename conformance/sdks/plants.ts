@@ -30,7 +30,7 @@ export const plants: Readonly<Record<string, Plant>> = {
   },
   "discard-is-retried": {
     sdk: "python",
-    file: "sdks/python/src/corvo/reports.py",
+    file: "sdks/python/src/corvo/_worker/reports.py",
     right: "final=isinstance(outcome, Discard),",
     wrong: "final=False,",
     noticedBy: "workers: the outcome discard ends the job",

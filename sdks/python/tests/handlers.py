@@ -11,8 +11,8 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 import corvo
-from corvo.job_calls import JobCalls
-from corvo.threads import run
+from corvo._client.job_calls import JobCalls
+from corvo._core.threads import run
 
 
 @dataclass

@@ -10,11 +10,11 @@ from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.message import Message
 
 import corvo
-from corvo.acks import ack_item
-from corvo.connection import Connection
-from corvo.job_options import OPTION_FIELDS
+from corvo._gen.types_gen import Priority
+from corvo._jobs.job_options import OPTION_FIELDS
+from corvo._transport.connection import Connection
+from corvo._worker.acks import ack_item
 from corvo.options.v1 import options_pb2
-from corvo.types_gen import Priority
 from corvo.v1 import worker_pb2 as pb
 
 NOT_OFFERED = {

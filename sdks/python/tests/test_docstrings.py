@@ -4,9 +4,9 @@ import inspect
 
 import pytest
 
-from corvo.client import Client
-from corvo.schedules import Schedules
-from corvo.sync_client import SyncClient, SyncSchedules
+from corvo._client.client import Client
+from corvo._client.schedules import Schedules
+from corvo._client.sync_client import SyncClient, SyncSchedules
 
 
 @pytest.mark.parametrize(("sync", "original"), [(SyncClient, Client), (SyncSchedules, Schedules)])

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 import corvo
-from corvo import types_gen
+from corvo._gen import types_gen
 
 
 def test_each_generated_type_is_exported_by_exactly_one_module() -> None:

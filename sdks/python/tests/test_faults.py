@@ -12,8 +12,8 @@ from real_server import RealServer
 from watching import Events, until
 
 import corvo
-from corvo.deliveries import Deliveries
-from corvo.retry import Backoff
+from corvo._core.retry import Backoff
+from corvo._worker.deliveries import Deliveries
 from corvo.v1 import worker_pb2 as pb
 
 
@@ -21,8 +21,8 @@ async def test_a_silent_connection_loses_no_acknowledgement(
     server: RealServer, queue: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The connection dies while a job is in hand. It is noticed, and everything goes on over another one."""
-    monkeypatch.setattr("corvo.wire._IDLE_TIMEOUT_S", 1)
-    monkeypatch.setattr("corvo.wire._LONG_POLL_GRACE_S", 1)
+    monkeypatch.setattr("corvo._transport.wire._IDLE_TIMEOUT_S", 1)
+    monkeypatch.setattr("corvo._transport.wire._LONG_POLL_GRACE_S", 1)
     events = Events()
     finish = asyncio.Event()
 
@@ -319,7 +319,7 @@ async def test_a_refused_connection_says_how_to_get_a_server_only_at_the_default
     is_default: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     if is_default:
-        monkeypatch.setattr("corvo.endpoint.DEFAULT_URL", "http://127.0.0.1:1")
+        monkeypatch.setattr("corvo._transport.endpoint.DEFAULT_URL", "http://127.0.0.1:1")
     async with corvo.connect("http://127.0.0.1:1", tries=1) as client:
         with pytest.raises(corvo.UnavailableError, match=r"http://127\.0\.0\.1:1") as refused:
             await client.enqueue("q", 1)

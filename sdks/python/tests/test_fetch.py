@@ -107,7 +107,7 @@ async def test_a_job_that_must_start_now_goes_first_or_back_and_ends_prefetching
 
 
 async def test_unreported_failures_stop_fetches(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("corvo.deliveries._UNACKED_MAX", 3)  # each failure takes a thread of the fake server
+    monkeypatch.setattr("corvo._worker.deliveries._UNACKED_MAX", 3)  # each failure takes a thread of the fake server
     backlog, events = Backlog(6, 3), Events()
 
     @corvo.job("q")

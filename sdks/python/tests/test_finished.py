@@ -14,9 +14,9 @@ from scale import scaled
 from watching import until
 
 import corvo
-from corvo import finished
-from corvo.connection import Connection
-from corvo.job_calls import JobCalls
+from corvo._client import finished
+from corvo._client.job_calls import JobCalls
+from corvo._transport.connection import Connection
 
 
 @pytest.fixture(autouse=True)

@@ -18,7 +18,7 @@ from watching import Events, until
 
 import corvo
 from corvo import Collect, Flow, Sequence, Use
-from corvo.queue_order import QueueOrder
+from corvo._worker.queue_order import QueueOrder
 from corvo.testing import recorder, work
 from corvo.v1 import worker_pb2 as pb
 

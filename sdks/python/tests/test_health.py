@@ -48,7 +48,7 @@ async def test_probes_tell_the_worker_from_the_server(client: corvo.Client, queu
 
 async def test_an_endless_loop_does_not_keep_its_lease(queue: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """After ten leases of a silent event loop, here half a one, heartbeats have no jobs any more."""
-    monkeypatch.setattr("corvo.heartbeats._LEASES", 0.5)
+    monkeypatch.setattr("corvo._worker.heartbeats._LEASES", 0.5)
     renewed, given_up = threading.Event(), threading.Event()
     while_blocked: list[bool] = []
     granted = []
@@ -83,7 +83,9 @@ async def test_an_endless_loop_does_not_keep_its_lease(queue: str, monkeypatch: 
 async def test_heartbeats_keep_a_worker_ready_that_fetches_nothing(
     client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("corvo.deliveries.Deliveries._demand", lambda _: (0, 0))  # as with a long job in each slot
+    monkeypatch.setattr(
+        "corvo._worker.deliveries.Deliveries._demand", lambda _: (0, 0)
+    )  # as with a long job in each slot
 
     @corvo.job(queue)
     async def long(task: int) -> None: ...

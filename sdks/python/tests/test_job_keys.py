@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 import corvo
-from corvo import finished
+from corvo._client import finished
 from corvo.testing import recorder, work
 
 

@@ -12,7 +12,7 @@ from pydantic import BaseModel, Field, SecretStr, field_serializer
 from typing_extensions import TypedDict
 
 import corvo
-from corvo.payload import Codec
+from corvo._core.payload import Codec
 from corvo.testing import recorder
 
 

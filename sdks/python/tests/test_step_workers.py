@@ -12,7 +12,7 @@ import pytest
 from watching import until
 
 import corvo
-from corvo.errors import error_of, unavailable
+from corvo._core.errors import error_of, unavailable
 from corvo.v1 import step_pb2
 
 

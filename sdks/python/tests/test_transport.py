@@ -15,8 +15,8 @@ from real_server import RealServer
 from watching import until
 
 import corvo
-from corvo.proxies import proxy_for
-from corvo.servers import Servers, Tls
+from corvo._transport.proxies import proxy_for
+from corvo._transport.servers import Servers, Tls
 from corvo.v1 import worker_pb2 as pb
 
 BODY = pb.GetServerInfoResponse(server_version="1.2.3").SerializeToString()
@@ -98,7 +98,7 @@ def test_a_connection_is_reused_until_it_is_closed_or_old(monkeypatch: pytest.Mo
         server.disconnect()  # as while a serverless function is frozen
         client.enqueue("q", 3)
         assert len(server.connections) == 2
-        monkeypatch.setattr("corvo.endpoint._AGE_MAX_S", 0)
+        monkeypatch.setattr("corvo._transport.endpoint._AGE_MAX_S", 0)
         client.enqueue("q", 4)
         assert len(server.connections) == 3
 

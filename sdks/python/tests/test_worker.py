@@ -17,10 +17,10 @@ from fake_server import Code, FakeServer
 from watching import Events, until
 
 import corvo
-from corvo.deliveries import Deliveries
+from corvo._worker.deliveries import Deliveries
+from corvo._worker.worker_options import WorkerEvent
 from corvo.testing import DevServer
 from corvo.v1 import worker_pb2 as pb
-from corvo.worker_options import WorkerEvent
 
 
 @dataclass

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from corvo.worker_options import WorkerEvent
+from corvo._worker.worker_options import WorkerEvent
 
 
 class Events(list[WorkerEvent]):

@@ -51,7 +51,7 @@ export function pythonFiles(model) {
     "from datetime import UTC, datetime\nfrom functools import cached_property\nfrom typing import Any, Generic, Literal\n",
     "from typing_extensions import TypeVar\n",
     `from corvo.v1 import ${modules.map((name) => `${name}_pb2`).join(", ")}\n`,
-    "from . import conversions as convert\nfrom .conversions import Duration\nfrom .flow import Flow, decode_flow",
+    "from .._core import conversions as convert\nfrom .._core.conversions import Duration\nfrom .._jobs.flow import Flow, decode_flow",
   ];
   const names = [...model.wordTypes, ...types].map(({ name }) => name);
   const converters = types.flatMap((type) => [
@@ -86,11 +86,11 @@ export function pythonFiles(model) {
   return {
     "sdks/python/src/corvo/admin.py": [
       '"""The types of the calls that search jobs and manage queues, limits, access and the server."""\n',
-      "from .admin_calls import CallerIdentity",
-      `from .types_gen import (\n${adminNames.map((name) => `    ${name},\n`).join("")})`,
+      "from ._client.admin_calls import CallerIdentity",
+      `from ._gen.types_gen import (\n${adminNames.map((name) => `    ${name},\n`).join("")})`,
       exportList(["CallerIdentity", ...adminNames]),
     ],
-    "sdks/python/src/corvo/types_gen.py": [
+    "sdks/python/src/corvo/_gen/types_gen.py": [
       '"""The generated types, with their converters. Import them from `corvo` or `corvo.admin`."""\n',
       imports,
       `${exportList(namesIn(everyday).sort())}\n"""The types that \`corvo\` exports. The others are in \`corvo.admin\`."""`,
@@ -101,10 +101,10 @@ export function pythonFiles(model) {
       ]),
       types.map((type) => [dataclass(type, doc), type.output && decoder(type), type.input && encoder(type)]),
     ],
-    "sdks/python/src/corvo/calls_gen.py": [
+    "sdks/python/src/corvo/_gen/calls_gen.py": [
       '"""The administrative calls, each in an asynchronous and a synchronous form."""\n',
       imports,
-      "from .connection import Calls, SyncCalls\nfrom .job_ref import JobRef, job_ref_text\nfrom .threads import iterate, run",
+      "from .._transport.connection import Calls, SyncCalls\nfrom .._core.job_ref import JobRef, job_ref_text\nfrom .._core.threads import iterate, run",
       `from .types_gen import (\n${[...names, ...converters].map((name) => `    ${name},\n`).join("")})`,
       [false, true].map((isSync) => [...groups, client].map((group) => groupClass(group, isSync))),
     ],

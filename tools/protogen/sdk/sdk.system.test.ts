@@ -46,7 +46,7 @@ test("a new method becomes a documented call in every SDK and in the conformance
       "SnoozeQueue(ctx context.Context, name string, o SnoozeQueueOptions, options ...corvo.CallOption) (int64, error) {",
       "// Length is the length of the snooze. The longest allowed duration is 24 hours.\n\tLength time.Duration",
     ],
-    "sdks/python/src/corvo/calls_gen.py": [
+    "sdks/python/src/corvo/_gen/calls_gen.py": [
       "  async def snooze_queue(self, name: str, *, length: Duration | None = None, request_id: str | None = None) -> int:",
       "  def snooze_queue(self, name: str, *, length: Duration | None = None, request_id: str | None = None) -> int:",
       "length: The length of the snooze in seconds. The longest allowed duration is 24 hours.",

@@ -10,14 +10,25 @@ The types of the administrative calls, such as `JobFilter` and `QueueInfo`, are 
 """
 
 from . import admin as admin, outbox as outbox
-from .attempt import AroundJob as AroundJob, Middleware as Middleware
-from .client import Client as Client, connect as connect
-from .connection import SDK_VERSION
-from .cron import Cron as Cron
-from .current import current_job as current_job, current_step as current_step
-from .delivery import Job as Job, SyncJob as SyncJob
-from .enqueue_calls import Batch as Batch, Callback as Callback, add as add
-from .errors import (
+from ._client.client import Client as Client, connect as connect
+from ._client.enqueue_calls import Batch as Batch, Callback as Callback, add as add
+from ._client.step_calls import (
+    JobSteps as JobSteps,
+    OutputEntry as OutputEntry,
+    Signalled as Signalled,
+    StepInfo as StepInfo,
+    UnreadSignal as UnreadSignal,
+)
+from ._client.sync_client import SyncClient as SyncClient, connect_sync as connect_sync
+from ._client.work_calls import (
+    Acked as Acked,
+    Committed as Committed,
+    FailedAttempt as FailedAttempt,
+    Heartbeat as Heartbeat,
+    Lease as Lease,
+    WorkerFacts as WorkerFacts,
+)
+from ._core.errors import (
     BudgetExceededError as BudgetExceededError,
     CallTimeoutError as CallTimeoutError,
     CorvoError as CorvoError,
@@ -41,19 +52,22 @@ from .errors import (
     UnavailableError as UnavailableError,
     WrongStateError as WrongStateError,
 )
-from .fetched_job import FetchedJob as FetchedJob
-from .flow import Collect as Collect, Flow as Flow, LimitReport as LimitReport, Sequence as Sequence, Use as Use
-from .job import (
+from ._core.job_ref import IdempotencyKey as IdempotencyKey, JobRef as JobRef, UniqueJob as UniqueJob
+from ._core.payload import Bytes as Bytes
+from ._gen.types_gen import *  # noqa: F403 (its `__all__` lists only the everyday types, such as `JobInfo`)
+from ._jobs.cron import Cron as Cron
+from ._jobs.fetched_job import FetchedJob as FetchedJob
+from ._jobs.flow import Collect as Collect, Flow as Flow, LimitReport as LimitReport, Sequence as Sequence, Use as Use
+from ._jobs.job import (
     Enqueued as Enqueued,
     JobDefinition as JobDefinition,
     NewJob as NewJob,
     define_job as define_job,
     job as job,
 )
-from .job_options import Agent as Agent, EnqueueOptions as EnqueueOptions
-from .job_ref import IdempotencyKey as IdempotencyKey, JobRef as JobRef, UniqueJob as UniqueJob
-from .jsonable import jsonable as jsonable
-from .outcome import (
+from ._jobs.job_options import Agent as Agent, EnqueueOptions as EnqueueOptions
+from ._jobs.jsonable import jsonable as jsonable
+from ._jobs.outcome import (
     Cancel as Cancel,
     Continue as Continue,
     Discard as Discard,
@@ -66,32 +80,18 @@ from .outcome import (
     Snooze as Snooze,
     Usage as Usage,
 )
-from .pattern import Pattern as Pattern
-from .payload import Bytes as Bytes
-from .servers import Tls as Tls
-from .step_calls import (
-    JobSteps as JobSteps,
-    OutputEntry as OutputEntry,
-    Signalled as Signalled,
-    StepInfo as StepInfo,
-    UnreadSignal as UnreadSignal,
-)
+from ._jobs.pattern import Pattern as Pattern
+from ._transport.connection import SDK_VERSION
+from ._transport.servers import Tls as Tls
+from ._worker.attempt import AroundJob as AroundJob, Middleware as Middleware
+from ._worker.current import current_job as current_job, current_step as current_step
+from ._worker.delivery import Job as Job, SyncJob as SyncJob
+from ._worker.worker import Worker as Worker
+from ._worker.worker_options import WorkerEvent as WorkerEvent, log_event as log_event
 from .steps.calls import Child as Child
 from .steps.log_handler import LogHandler as LogHandler
 from .steps.results import Approval as Approval, Winner as Winner
 from .steps.step_run import StepRun as StepRun, UndoRun as UndoRun
 from .steps.sync_calls import SyncChild as SyncChild
-from .sync_client import SyncClient as SyncClient, connect_sync as connect_sync
-from .types_gen import *  # noqa: F403 (its `__all__` lists only the everyday types, such as `JobInfo`)
-from .work_calls import (
-    Acked as Acked,
-    Committed as Committed,
-    FailedAttempt as FailedAttempt,
-    Heartbeat as Heartbeat,
-    Lease as Lease,
-    WorkerFacts as WorkerFacts,
-)
-from .worker import Worker as Worker
-from .worker_options import WorkerEvent as WorkerEvent, log_event as log_event
 
 __version__ = SDK_VERSION

@@ -2,8 +2,8 @@
 
 """The types of the calls that search jobs and manage queues, limits, access and the server."""
 
-from .admin_calls import CallerIdentity
-from .types_gen import (
+from ._client.admin_calls import CallerIdentity
+from ._gen.types_gen import (
     ArchiveStatus,
     AuditEntry,
     AuditMetadata,

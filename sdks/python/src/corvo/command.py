@@ -23,20 +23,20 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, NoReturn
 
-from . import supervisor
-from .attempt import AroundJob
-from .client import connect
-from .command_log import WorkerLog, configure_logging, queue_and_id
-from .connection import SDK_VERSION
-from .errors import CorvoError
-from .fetched_job import FetchedJob
-from .job import JobDefinition
-from .pattern import Pattern
+from ._client.client import connect
+from ._core.errors import CorvoError
+from ._jobs.fetched_job import FetchedJob
+from ._jobs.job import JobDefinition
+from ._jobs.pattern import Pattern
+from ._transport.connection import SDK_VERSION
+from ._worker import supervisor
+from ._worker.attempt import AroundJob
+from ._worker.command_log import WorkerLog, configure_logging, queue_and_id
+from ._worker.signals import handling, stopping_signals
+from ._worker.worker import Worker
+from ._worker.worker_options import IN_POOL, WorkerEvent, reject_async
 from .pool.messages import SetupError
 from .pool.options import memory_bytes
-from .signals import handling, stopping_signals
-from .worker import Worker
-from .worker_options import IN_POOL, WorkerEvent, reject_async
 
 log = logging.getLogger("corvo")
 

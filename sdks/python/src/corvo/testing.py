@@ -20,29 +20,29 @@ from google.protobuf.message import Message
 
 from corvo.v1 import batch_pb2, output_pb2, step_pb2, worker_pb2 as pb
 
-from .attempt import AroundJob, Middleware, attempt, call_handler
-from .client import Client
-from .connection import Connection, fill
-from .conversions import millis, moment
-from .delivery import Job, LeaseState
-from .dev_server import DevServer
-from .errors import error_of
-from .flow import Flow, decode_flow, encode_flow
-from .http1 import Metadata
-from .job import JobDefinition, OnError
-from .job_options import DEFAULT_BACKOFF, flow_of
-from .outcome import Continue, Done, Failed, Hold, Outcome, RateLimited, Retry, Snooze, Suspend, Usage
-from .payload import MISSING, optional_json, parsed
-from .requests import decode_usage
-from .step_calls import OutputEntry, StepInfo, decode_entry, decode_step
+from ._client.client import Client
+from ._client.dev_server import DevServer
+from ._client.step_calls import OutputEntry, StepInfo, decode_entry, decode_step
+from ._client.sync_client import SyncClient
+from ._core.conversions import millis, moment
+from ._core.errors import error_of
+from ._core.payload import MISSING, optional_json, parsed
+from ._core.threads import run
+from ._gen.types_gen import Artifact, JobBatch
+from ._jobs.flow import Flow, decode_flow, encode_flow
+from ._jobs.job import JobDefinition, OnError
+from ._jobs.job_options import DEFAULT_BACKOFF, flow_of
+from ._jobs.outcome import Continue, Done, Failed, Hold, Outcome, RateLimited, Retry, Snooze, Suspend, Usage
+from ._jobs.requests import decode_usage
+from ._transport.connection import Connection, fill
+from ._transport.http1 import Metadata
+from ._transport.wire import Wire
+from ._worker.attempt import AroundJob, Middleware, attempt, call_handler
+from ._worker.delivery import Job, LeaseState
 from .steps.context import StepContext
 from .steps.host import StepHost
 from .steps.in_memory import InMemorySteps
 from .steps.results import Approval
-from .sync_client import SyncClient
-from .threads import run
-from .types_gen import Artifact, JobBatch
-from .wire import Wire
 
 __all__ = ["Added", "DevServer", "Recorder", "Worked", "recorder", "work"]
 

@@ -84,7 +84,7 @@ def test_an_enqueue_gives_up_after_ten_seconds_by_default(tasks, monkeypatch, op
         limits.append(timeout)
         raise InterruptedError
 
-    monkeypatch.setattr("corvo.wire._HttpWire.unary", never_answered)
+    monkeypatch.setattr("corvo._transport.wire._HttpWire.unary", never_answered)
     backend = import_module("corvo.django.backend").Backend("other", {"OPTIONS": options})
     with pytest.raises(InterruptedError):
         backend.client.enqueue("q", 1)

@@ -18,13 +18,13 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils import timezone
 
 from .. import outbox
-from ..conversions import queue_name
-from ..errors import InvalidRequestError, NotFoundError
-from ..finished import FINAL
-from ..job import define_job, soft_limit
-from ..job_options import JobOptions
-from ..sync_client import SyncClient, connect_sync
-from ..types_gen import JobError, JobInfo, Priority
+from .._client.finished import FINAL
+from .._client.sync_client import SyncClient, connect_sync
+from .._core.conversions import queue_name
+from .._core.errors import InvalidRequestError, NotFoundError
+from .._gen.types_gen import JobError, JobInfo, Priority
+from .._jobs.job import define_job, soft_limit
+from .._jobs.job_options import JobOptions
 from . import framework
 from .task_options import options_of
 
@@ -43,7 +43,7 @@ _STATUSES = {
     "cancelled": Status.FAILED,
 }
 _EXCEPTION_PATH = re.compile(r"(\w+(?:\.[\w<>]+)+)(?:: |$)")
-_OTHER_FAILURE = "corvo.errors.JobFailedError"
+_OTHER_FAILURE = "corvo.JobFailedError"
 """The exception class of failures in which the task raised nothing, such as a crash of its worker."""
 
 _TIMEOUT_SECONDS = 10

@@ -17,8 +17,8 @@ from django.apps import apps
 from django.core.cache import close_caches
 from django.db import close_old_connections, connections, reset_queries
 
-from ..attempt import AroundJob
-from ..delivery import Job, SyncJob
+from .._worker.attempt import AroundJob
+from .._worker.delivery import Job, SyncJob
 
 
 class DatabaseCleanup:

@@ -7,10 +7,10 @@ from collections.abc import Callable, Mapping, Sequence
 from contextvars import ContextVar
 from typing import Any, TypeVar
 
-from ..conversions import Duration
-from ..delivery import SyncJob
-from ..flow import Flow
-from ..job import define_job, soft_limit
+from .._core.conversions import Duration
+from .._jobs.flow import Flow
+from .._jobs.job import define_job, soft_limit
+from .._worker.delivery import SyncJob
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 

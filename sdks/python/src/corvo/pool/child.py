@@ -23,24 +23,24 @@ from google.protobuf.message import Message
 
 from corvo.v1.worker_pb2 import FetchBatchJob
 
-from ..attempt import Next, attempt, call_handler
-from ..connection import Connection, ServerCheck
-from ..delivery import Job, LeaseState
-from ..errors import CorvoError, Interrupted, JobCancelledError
-from ..exits import contain_exits
-from ..failures import described
-from ..http1 import Metadata
-from ..job import JobDefinition
-from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome
-from ..payload import MISSING, optional_json, parsed
-from ..signals import accept_signals, handling
+from .._core.errors import CorvoError, Interrupted, JobCancelledError
+from .._core.payload import MISSING, optional_json, parsed
+from .._core.threads import post, run, running_loop
+from .._jobs.failures import described
+from .._jobs.job import JobDefinition
+from .._jobs.outcome import Continue, Discard, Done, Failed, Hold, Outcome
+from .._transport.connection import Connection, ServerCheck
+from .._transport.http1 import Metadata
+from .._transport.wire import Wire
+from .._worker.attempt import Next, attempt, call_handler
+from .._worker.delivery import Job, LeaseState
+from .._worker.exits import contain_exits
+from .._worker.signals import accept_signals, handling
+from .._worker.supervisor import resident_bytes
+from .._worker.worker_options import log
 from ..steps.context import StepContext
 from ..steps.host import StepHost
 from ..steps.records import RecordCache
-from ..supervisor import resident_bytes
-from ..threads import post, run, running_loop
-from ..wire import Wire
-from ..worker_options import log
 from .groups import kill_own_group, lead_group
 from .interrupts import Interrupts
 from .logs import copy_loggers

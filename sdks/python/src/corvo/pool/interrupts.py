@@ -15,7 +15,7 @@ from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
-from ..errors import CANCELLATIONS, Interrupted, JobCancelledError, SoftTimeLimitError
+from .._core.errors import CANCELLATIONS, Interrupted, JobCancelledError, SoftTimeLimitError
 
 _RETRY_S = 0.005
 _SDK_LIBRARIES = sys.stdlib_module_names | {"google"}

@@ -14,8 +14,8 @@ from multiprocessing.reduction import send_handle
 from typing import Any
 from weakref import WeakSet
 
-from ..signals import held_back
-from ..worker_options import log
+from .._worker.signals import held_back
+from .._worker.worker_options import log
 from . import child, logs
 from .groups import kill_tree, reap_group
 from .messages import Logged, Pipes, Ready, Sender, Setup, SetupError

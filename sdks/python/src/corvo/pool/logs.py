@@ -7,7 +7,7 @@ import os
 import sys
 from typing import Any
 
-from ..outcome import text_of
+from .._jobs.outcome import text_of
 from ..steps.log_handler import LogHandler
 from .messages import Logged, LoggerSetup, Sender
 

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from google.protobuf.message import Message
 
-from ..outcome import Outcome
+from .._jobs.outcome import Outcome
 
 STOPPING = "STOPPING"
 """Tells a process that its worker has begun to shut down. Every other notice is the reason for a cancellation."""

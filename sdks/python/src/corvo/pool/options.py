@@ -9,7 +9,7 @@ from contextlib import AbstractAsyncContextManager, AbstractContextManager
 from dataclasses import dataclass
 from typing import Any
 
-from ..conversions import Duration, seconds, whole
+from .._core.conversions import Duration, seconds, whole
 
 ProcessLifespan = Callable[[], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]]
 _UNITS = {"mb": 10**6, "gb": 10**9, "mib": 2**20, "gib": 2**30}

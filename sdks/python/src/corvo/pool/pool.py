@@ -22,19 +22,19 @@ from corvo.v1.output_pb2 import AppendOutputRequest, AppendOutputResponse, Outpu
 from corvo.v1.step_pb2 import WriteStepsRequest
 from corvo.v1.worker_pb2 import CommitResponse
 
-from ..attempt import AroundJob
-from ..delivery import Job, SyncJob
-from ..errors import CorvoError, Interrupted
-from ..failures import PROCESS_NOTE, described
-from ..job import JobDefinition, OnError
-from ..outcome import Done, Failed, Outcome
-from ..payload import MISSING
-from ..process import loader_of
-from ..reports import Unstarted
-from ..retry import Backoff
-from ..threads import Threads, post, run
-from ..trace import active_traceparent
-from ..worker_options import log
+from .._core.errors import CorvoError, Interrupted
+from .._core.payload import MISSING
+from .._core.retry import Backoff
+from .._core.threads import Threads, post, run
+from .._jobs.failures import PROCESS_NOTE, described
+from .._jobs.job import JobDefinition, OnError
+from .._jobs.outcome import Done, Failed, Outcome
+from .._jobs.trace import active_traceparent
+from .._worker.attempt import AroundJob
+from .._worker.delivery import Job, SyncJob
+from .._worker.process import loader_of
+from .._worker.reports import Unstarted
+from .._worker.worker_options import log
 from .groups import reap_group
 from .launcher import Launcher, Process
 from .logs import describe_loggers

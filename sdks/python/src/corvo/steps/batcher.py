@@ -13,8 +13,8 @@ from typing import Any, Generic, Protocol, TypeVar
 from corvo.v1.output_pb2 import OutputChunk, OutputChunkResult
 from corvo.v1.step_pb2 import StepUpdate, StepUpdateResult
 
-from ..errors import CorvoError, OutOfSpaceError, closed_error, is_temporary
-from ..retry import Backoff
+from .._core.errors import CorvoError, OutOfSpaceError, closed_error, is_temporary
+from .._core.retry import Backoff
 
 _IN_FLIGHT_MAX = 2
 _ITEMS_MAX = 1_000

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from corvo.v1.output_pb2 import OUTPUT_KIND_LOG, OutputEntry
 from corvo.v1.worker_pb2 import FetchBatchJob
 
-from ..connection import fill
-from ..errors import Interrupted
-from ..failures import apply_on_error, has_signalled_subprocess
-from ..job import OnError
-from ..outcome import Failed, Outcome, Retry, Suspend
-from ..threads import post, running_loop
+from .._core.errors import Interrupted
+from .._core.threads import post, running_loop
+from .._jobs.failures import apply_on_error, has_signalled_subprocess
+from .._jobs.job import OnError
+from .._jobs.outcome import Failed, Outcome, Retry, Suspend
+from .._transport.connection import fill
 from .branches import Branches
 from .closures import Closures
 from .execution import Execution
@@ -25,7 +25,7 @@ from .host import StepHost
 from .rollback import Rollback
 
 if TYPE_CHECKING:
-    from ..delivery import LeaseState
+    from .._worker.delivery import LeaseState
     from .step_run import StepRun
 
 T = TypeVar("T")

@@ -18,11 +18,11 @@ from typing import TYPE_CHECKING, Literal, NoReturn
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob, UsageReport
 
-from ..connection import fill
-from ..errors import CorvoError, Interrupted, JobCancelledError
-from ..failures import described
-from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Retry, Snooze, Suspend
-from ..threads import post
+from .._core.errors import CorvoError, Interrupted, JobCancelledError
+from .._core.threads import post
+from .._jobs.failures import described
+from .._jobs.outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Retry, Snooze, Suspend
+from .._transport.connection import fill
 from .branches import Branches, Caller, Obstacle
 from .host import Rejection, StepHost
 from .journal import Journal
@@ -33,7 +33,7 @@ from .rollback import ROLLBACK, Rollback, Undo
 from .scheduler import BRANCH_WAIT_MAX_S, Misfit, Scheduler
 
 if TYPE_CHECKING:
-    from ..delivery import LeaseState
+    from .._worker.delivery import LeaseState
     from .step_run import StepRun
 
 _WATCH_S = 3.0

@@ -13,10 +13,10 @@ from itertools import count
 from corvo.v1 import output_pb2, step_pb2
 from corvo.v1.worker_pb2 import FetchBatchJob
 
-from ..connection import Connection
-from ..errors import CorvoError, OutOfSpaceError, frame_error, is_lease_lost
-from ..retry import Backoff
-from ..threads import post
+from .._core.errors import CorvoError, OutOfSpaceError, frame_error, is_lease_lost
+from .._core.retry import Backoff
+from .._core.threads import post
+from .._transport.connection import Connection
 from .batcher import Batcher
 from .records import RecordCache
 

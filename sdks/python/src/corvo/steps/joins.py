@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, NoReturn
 
-from ..errors import JobCancelled, StepFailed
+from .._core.errors import JobCancelled, StepFailed
 
 
 @dataclass(slots=True, eq=False)

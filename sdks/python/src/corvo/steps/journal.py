@@ -16,8 +16,8 @@ from typing import Protocol
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob
 
-from ..errors import CorvoError, is_temporary
-from ..retry import Backoff
+from .._core.errors import CorvoError, is_temporary
+from .._core.retry import Backoff
 from .batcher import take_batch
 from .host import Rejection, StepHost
 from .output import Output

@@ -14,12 +14,12 @@ from typing import Any, Literal
 from corvo.v1 import output_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob
 
-from ..connection import fill
-from ..errors import CorvoError, frame_error, is_lease_lost
-from ..outcome import text_of
-from ..payload import json_text
-from ..threads import post
-from ..worker_options import log
+from .._core.errors import CorvoError, frame_error, is_lease_lost
+from .._core.payload import json_text
+from .._core.threads import post
+from .._jobs.outcome import text_of
+from .._transport.connection import fill
+from .._worker.worker_options import log
 from .batcher import take_batch
 from .host import StepHost
 from .position import Position

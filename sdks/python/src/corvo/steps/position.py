@@ -9,7 +9,7 @@ import hashlib
 
 from corvo.v1 import output_pb2 as pb
 
-from ..connection import fill
+from .._transport.connection import fill
 
 
 class Position:

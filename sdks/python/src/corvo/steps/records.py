@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from corvo.v1 import step_pb2 as pb
 
-from ..connection import Connection
+from .._transport.connection import Connection
 
 STEPS_MAX = 10_000
 """The number of steps that a job can have."""

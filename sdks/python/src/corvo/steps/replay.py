@@ -10,8 +10,8 @@ from collections.abc import Iterable, Sequence
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.worker_pb2 import EnqueueRequest
 
-from ..conversions import enum_word
-from ..payload import parsed
+from .._core.conversions import enum_word
+from .._core.payload import parsed
 from .records import is_withdrawn
 
 _RENAME = "Give the new step another name, or restore the earlier code."

@@ -9,8 +9,8 @@ from functools import lru_cache, partial
 from types import SimpleNamespace
 from typing import Any, Literal, get_args, get_origin, get_type_hints
 
-from ..job import without_outcomes
-from ..payload import Codec
+from .._core.payload import Codec
+from .._jobs.job import without_outcomes
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,7 +10,7 @@ from typing import Any
 
 from corvo.v1 import step_pb2 as pb
 
-from ..payload import Codec
+from .._core.payload import Codec
 from .closures import Closure
 from .records import Records
 

@@ -6,11 +6,11 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Any, Generic, Unpack, overload
 
-from ..conversions import Duration
-from ..job import JobDefinition
-from ..job_options import JobOptions
-from ..payload import MISSING
-from ..threads import run
+from .._core.conversions import Duration
+from .._core.payload import MISSING
+from .._core.threads import run
+from .._jobs.job import JobDefinition
+from .._jobs.job_options import JobOptions
 from .calls import Child, Default, In, StepFunction, Steps, T, UndoFunction
 from .context import StepContext
 from .results import Approval, Winner

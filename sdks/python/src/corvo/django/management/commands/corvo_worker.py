@@ -16,10 +16,10 @@ from django.core.management.base import BaseCommand, CommandError
 from django.utils.module_loading import module_has_submodule
 
 from corvo import command
-from corvo.command_log import queue_and_id
+from corvo._jobs.fetched_job import FetchedJob
+from corvo._worker.command_log import queue_and_id
 from corvo.django import framework
 from corvo.django.cleanup import DatabaseCleanup
-from corvo.fetched_job import FetchedJob
 
 
 class Command(BaseCommand):

@@ -1,0 +1,1 @@
+"""The client, whose calls enqueue, find, schedule and await jobs. Start with `client`."""

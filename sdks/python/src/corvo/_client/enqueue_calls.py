@@ -1,0 +1,156 @@
+"""The calls that enqueue jobs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from functools import cached_property, partial
+from typing import Any, TypeVar, Unpack
+
+from corvo.v1 import batch_pb2, worker_pb2 as pb
+
+from .._core.errors import CorvoError
+from .._core.payload import MISSING
+from .._core.threads import PerLoop
+from .._jobs.job import Enqueued, JobDefinition, NewJob
+from .._jobs.job_options import EnqueueOptions, enqueue_request, later_options, payload_text, queue_of
+from .._jobs.requests import PAYLOAD_BYTES_DEFAULT, new_request_id, reject_large_payloads, split
+from .._transport.connection import Calls, Connection, fill
+from .._transport.wire import Awaiting
+from .enqueue_merger import EnqueueMerger, enqueue_alone, enqueued
+
+In = TypeVar("In")
+
+
+def add(job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]) -> NewJob:
+    """Prepares a job for `enqueue_many`, `enqueue_batch` or `commit` without sending it. See `EnqueueOptions`."""
+    return NewJob(enqueue_request(job, payload, options))
+
+
+@dataclass(frozen=True, slots=True, init=False)
+class Callback:
+    """The job to enqueue when all jobs of a batch have finished. It gets its definition's options."""
+
+    job: JobDefinition[Any, Any] | str
+    payload: Any
+
+    # If the class were generic, type checkers would infer `Any` from the call that takes it.
+    def __init__(self, job: JobDefinition[In, Any] | str, payload: In = MISSING) -> None:
+        object.__setattr__(self, "job", job)
+        object.__setattr__(self, "payload", payload)
+
+
+@dataclass(frozen=True, slots=True)
+class Batch:
+    """The result of `enqueue_batch`: the batch's ID, and one result for each job."""
+
+    id: str
+    jobs: list[Enqueued]
+
+
+class EnqueueCalls(Calls):
+    """Calls that add jobs."""
+
+    async def enqueue(
+        self, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]
+    ) -> Enqueued:
+        """Enqueues a job, and returns when the server has stored it on disk.
+
+        Args:
+            job: A job definition, or the name of a queue.
+            payload: A value of the definition's payload type. It can be up to 256 KiB as JSON, unless the server has
+                another limit.
+            **options: Options such as `priority`, `delay` or `unique_key`, which override the definition's. Durations
+                are seconds or a `timedelta`. See `EnqueueOptions`.
+
+        Raises:
+            CorvoError: The request failed. If the error's `outcome_unknown` is true, the job may have been enqueued.
+            ValueError, TypeError: An argument is invalid, and nothing was sent.
+        """
+        request = enqueue_request(job, payload, options)
+        await self._check([request])
+        if isinstance(self._connection.wire, Awaiting) and not self._connection.validate_only:
+            return await self._mergers.get().enqueue(request)
+        return await enqueue_alone(self._connection, request)
+
+    @cached_property
+    def _mergers(self) -> PerLoop[EnqueueMerger]:
+        return PerLoop(partial(EnqueueMerger, self._connection))
+
+    async def enqueue_many(self, jobs: Iterable[NewJob], *, request_id: str | None = None) -> list[Enqueued]:
+        """Enqueues a list of jobs atomically, and returns one result for each job.
+
+        A list of more than 10,000 jobs or 15 MiB is split into several atomic requests. If one of them fails, the
+        error's `enqueued` lists the jobs that were stored, and calling again with the same `request_id` enqueues the
+        rest.
+
+        Args:
+            jobs: The jobs, created with `corvo.add`.
+            request_id: An ID of up to 118 bytes that makes it safe to retry this call within an hour.
+        """
+        requests = [job._request for job in jobs]
+        if not requests:
+            return []
+        await self._check(requests)
+        return await self._add_all(requests, request_id or new_request_id())
+
+    async def enqueue_batch(
+        self, jobs: Iterable[NewJob], callback: Callback | None = None, *, request_id: str | None = None
+    ) -> Batch:
+        """Enqueues a list of jobs as a sealed batch. When all of them have finished, the server enqueues `callback`.
+
+        Long lists are split as in `enqueue_many`. To fill a batch gradually, use `client.batches.create`.
+        """
+        requests = [job._request for job in jobs]
+        await self._check(requests)
+        key = request_id or new_request_id()
+        words = await callback_fields(self._connection, callback)
+        if len(split(requests)) == 1:
+            batch = pb.BatchCallback(**words)
+            request = pb.EnqueueBatchRequest(jobs=requests, batch=batch, request_id=key)
+            answer = await self._connection.call(request, pb.EnqueueBatchResponse)
+            return Batch(answer.batch_id, _enqueued(answer))
+        create = batch_pb2.CreateBatchRequest(**words, request_id=f"{key}/batch")
+        batch_id = (await self._connection.call(create, batch_pb2.CreateBatchResponse)).batch_id
+        for one in requests:
+            fill(one, batch_id=batch_id)
+        added = await self._add_all(requests, key)
+        if batch_id:  # a dry run has made none
+            seal = batch_pb2.SealBatchRequest(batch_id=batch_id, request_id=f"{key}/seal")
+            await self._connection.call(seal, batch_pb2.SealBatchResponse)
+        return Batch(batch_id, added)
+
+    async def _add_all(self, requests: Sequence[pb.EnqueueRequest], key: str) -> list[Enqueued]:
+        added: list[Enqueued] = []
+        for at, jobs in enumerate(split(requests)):
+            request = pb.EnqueueBatchRequest(jobs=jobs, request_id=f"{key}/{at + 1}" if at else key)
+            try:
+                answer = await self._connection.call(request, pb.EnqueueBatchResponse)
+            except CorvoError as error:
+                error.enqueued = added
+                raise
+            added.extend(_enqueued(answer))
+        return added
+
+    async def _check(self, requests: Sequence[pb.EnqueueRequest]) -> None:
+        """Rejects an old server, and asks for the server's payload limit if one of these jobs is large."""
+        await self._connection.reject_old_server()
+        for one in requests:
+            if one.ByteSize() > PAYLOAD_BYTES_DEFAULT:
+                info = await self._connection.call(pb.GetServerInfoRequest(), pb.GetServerInfoResponse)
+                reject_large_payloads(requests, info.payload_bytes_max or 15 * 1024 * 1024)
+                return
+
+
+async def callback_fields(connection: Connection, callback: Callback | None) -> dict[str, Any]:
+    """Returns the request fields that describe a batch's callback. Raises if the server is too old."""
+    if callback is None:
+        return {}
+    text, options = payload_text(callback.job, callback.payload), later_options(callback.job, callback.payload)
+    await connection.reject_old_server()
+    return {"callback_queue": queue_of(callback.job), "callback_payload_json": text, "callback_options": options}
+
+
+def _enqueued(answer: pb.EnqueueBatchResponse) -> list[Enqueued]:
+    outcomes = list(answer.outcomes) + [pb.ENQUEUE_OUTCOME_PENDING] * (len(answer.job_ids) - len(answer.outcomes))
+    return [enqueued(*one) for one in zip(answer.job_ids, outcomes, strict=True)]

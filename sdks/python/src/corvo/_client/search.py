@@ -1,0 +1,125 @@
+"""The calls of `client.search` that are written by hand, because they take a job filter in a form of their own."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from typing import Literal, get_args
+
+from corvo.v1 import bulk_pb2, search_pb2 as pb
+
+from .._core.conversions import items, one_of, whole, without_none
+from .._core.errors import WrongStateError, report_damaged
+from .._gen.calls_gen import SearchBase
+from .._gen.types_gen import (
+    BulkAction,
+    BulkPreview,
+    BulkResult,
+    FoundJob,
+    FoundJobs,
+    JobFilter,
+    Priority,
+    decode_bulk_result,
+    decode_found_jobs,
+    encode_job_filter,
+)
+
+_ALL_JOBS = JobFilter()
+
+
+class Search(SearchBase):
+    """Searches for jobs, changes many jobs at once, and reports on errors and activity. Use it as `client.search`."""
+
+    async def page(
+        self,
+        filter: JobFilter = _ALL_JOBS,  # noqa: A002
+        *,
+        sort: str = "",
+        order: Literal["asc", "desc"] = "desc",
+        limit: int = 50,
+        cursor: str = "",
+        allow_partial: bool = False,
+    ) -> FoundJobs:
+        """Returns one page of the jobs that match the filter.
+
+        Args:
+            sort: `created_at` (default), `priority`, `started_at`, `completed_at` or `attempt`.
+            limit: The page size, 1 to 1,000.
+            cursor: The `cursor` from the previous page. Omit it for the first page.
+            allow_partial: Lets a search that must read many jobs stop early, instead of failing with `DEADLINE`.
+                The page then has `partial` set, and its `cursor` continues the search even if the page has no jobs.
+        """
+        request = pb.SearchJobsRequest(
+            sort=sort, order=order, limit=whole("limit", limit, 1, 1_000), cursor=cursor, allow_partial=allow_partial
+        )
+        # The request has the conditions of a filter as its own fields, under the same numbers.
+        request.MergeFromString(encode_job_filter(filter).SerializeToString())
+        return decode_found_jobs(await self._connection.call(request, pb.SearchJobsResponse))
+
+    async def jobs(
+        self,
+        filter: JobFilter = _ALL_JOBS,  # noqa: A002
+        *,
+        on_damaged: Callable[[str], object] | None = None,
+    ) -> AsyncIterator[FoundJob]:
+        """Iterates over all matching jobs, newest first, and loads them page by page, however long that takes.
+
+        If the search needs payloads that are damaged on the server's disk, it first yields all other matches. It then
+        passes those jobs' IDs to `on_damaged`, or raises a `DATA_LOST` error if you have not set that.
+        """
+        damaged: list[str] = []
+        cursor: str | None = ""
+        while cursor is not None:
+            page = await self.page(filter, limit=200, cursor=cursor, allow_partial=True)
+            for one in page.jobs:
+                yield one
+            damaged += page.damaged_job_ids
+            cursor = page.cursor
+        report_damaged(damaged, on_damaged)
+
+    async def bulk(
+        self,
+        action: BulkAction,
+        which: JobFilter | Sequence[str] | BulkPreview,
+        *,
+        move_to: str = "",
+        priority: Priority | None = None,
+        expected_count: int | None = None,
+        background: bool = False,
+        force: bool = False,
+        request_id: str | None = None,
+    ) -> BulkResult:
+        """Applies an action to many jobs. More than 10,000 are processed in the background; see `task`.
+
+        With `validate_only()`, the request is only checked, and `affected` is always 0. Use `preview` to count jobs.
+
+        Args:
+            which: A filter, a list of job IDs, or the result of `preview`. A condition that you have set to None, or
+                to an empty string, list or dict, raises `ValueError`.
+            move_to: The target queue for the action `move`.
+            priority: The new priority for the action `change_priority`.
+            expected_count: A safety check. The call fails with `SCOPE_CHANGED` if a different number of jobs matches.
+                With 0, it fails if any job matches. By default the number is not checked.
+            background: True runs the action in the background even if only a few jobs match.
+            force: True makes the action `cancel` stop jobs with steps at once. By default their handlers can undo
+                their steps first.
+        """
+        if isinstance(which, Mapping):
+            raise TypeError('which must not be a dict; write a filter as corvo.admin.JobFilter(queue="emails")')
+        if expected_count is not None and whole("expected_count", expected_count, 0, 2**31 - 1) == 0:
+            # The server takes 0 for no check. The preview also keeps jobs that start to match later unchanged.
+            which = await self.preview(action, which) if isinstance(which, JobFilter) else which
+            if count := which.count if isinstance(which, BulkPreview) else len(items("which", which)):
+                message = f"The number of selected jobs is {count}, but expected_count is 0. Nothing was changed."
+                raise WrongStateError(message, reason="SCOPE_CHANGED", code="failed_precondition")
+        request = bulk_pb2.BulkRequest(
+            action=action,
+            move_to_queue=move_to,
+            force=force,
+            priority=None if priority is None else one_of("priority", priority, get_args(Priority)),
+            expected_count=expected_count,
+            filter=encode_job_filter(without_none(which)) if isinstance(which, JobFilter) else None,
+            token=which.token if isinstance(which, BulkPreview) else "",
+            job_ids=() if isinstance(which, (JobFilter, BulkPreview)) else items("which", which),
+        )
+        setattr(request, "async", background)
+        return decode_bulk_result(await self._change(request, bulk_pb2.BulkResponse, request_id))

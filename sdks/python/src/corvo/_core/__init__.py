@@ -1,0 +1,1 @@
+"""The basics that every other layer uses: errors, JSON, durations, retries and threads."""

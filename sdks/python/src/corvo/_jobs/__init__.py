@@ -1,0 +1,1 @@
+"""What a job is, for producers and workers alike: its definition, options, flow and outcomes."""

@@ -1,0 +1,218 @@
+"""Sends the client's requests. It retries them, and adds request IDs so that each change takes effect only once."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+import uuid
+from collections.abc import AsyncGenerator, Callable, Iterator
+from dataclasses import dataclass, field
+from typing import Any, TypeVar
+
+from google.protobuf.message import Message
+
+from corvo.v1.worker_pb2 import (
+    GetServerInfoRequest,
+    GetServerInfoResponse,
+    LifecycleStreamRequest,
+    LifecycleStreamResponse,
+)
+
+from .._core.errors import CorvoError, error_of, is_temporary, unavailable
+from .._core.retry import Backoff
+from .._core.threads import PerLoop
+from .endpoint import method_path
+from .http1 import Metadata
+from .servers import Servers
+from .wire import Awaiting, Wire
+
+SDK_NAME = "corvo-python"
+SDK_VERSION = "0.5.0"
+
+Response = TypeVar("Response", bound=Message)
+
+
+class ServerCheck:
+    """Whether a client has seen that its server is new enough, and the lookup that is finding that out."""
+
+    def __init__(self) -> None:
+        self.has_passed = False
+        self.lookups: PerLoop[set[asyncio.Task[None]]] = PerLoop(set)
+
+
+@dataclass(frozen=True, slots=True)
+class Connection:
+    """A transport with its retry policy and credentials, which all parts of a client share.
+
+    Attributes:
+        wire: The transport, which is either asynchronous or blocking.
+        servers: The connections to the servers, or None in tests without a server.
+        timeout: The time limit for a call, including its retries, in seconds.
+        tries: How many times a request is tried at most.
+        validate_only: Whether changes are dry runs.
+        min_index: The log index that reads must include.
+        server_check: The state of `reject_old_server`, which the copies of a connection share.
+    """
+
+    wire: Wire
+    servers: Servers | None = None
+    timeout: float = 30.0
+    tries: int = 30
+    backoff: Backoff = field(default_factory=Backoff)
+    api_key: str | None = None
+    namespace: str | None = None
+    bearer_token: str | Callable[[], str] | None = None
+    validate_only: bool = False
+    min_index: int = 0
+    server_check: ServerCheck = field(default_factory=ServerCheck)
+
+    def metadata(self) -> Metadata:
+        """Returns the headers with the credentials and the SDK's name and version."""
+        pairs = [
+            ("x-corvo-client-name", SDK_NAME),
+            ("x-corvo-client-version", SDK_VERSION),
+            ("x-corvo-namespace-must-exist", "1"),  # a typing error must not make a new namespace
+            ("x-corvo-no-stale-reads", "1"),  # a node without a leader must not answer from its old state
+            ("x-corvo-proxy-stream", "1"),  # a follower forwards frames to the leader, like other calls
+        ]
+        if self.api_key:
+            pairs.append(("x-api-key", self.api_key))
+        if self.namespace:
+            pairs.append(("x-corvo-namespace", self.namespace))
+        token = self._token()
+        if token:
+            pairs.append(("authorization", f"Bearer {token}"))
+        return tuple(pairs)
+
+    def _token(self) -> str | None:
+        if not callable(self.bearer_token):
+            return self.bearer_token
+        try:
+            return self.bearer_token()
+        except Exception as error:
+            raise unavailable(f"the bearer_token function raised an error: {error}") from error
+
+    async def call(self, request: Message, response: type[Response], *, timeout: float | None = None) -> Response:
+        """Sends a request with retries. The request must only read, or have a request ID or a fencing token."""
+        path = method_path(request.DESCRIPTOR)
+        if self.min_index or self.validate_only:
+            self._complete(path, request)
+        until = time.monotonic() + (self.timeout if timeout is None else timeout)
+        attempt = 0
+        was_unknown = False
+        while True:
+            try:
+                left = max(0.001, until - time.monotonic())
+                return await self.wire.unary(path, request, response, left, self.metadata())
+            except CorvoError as error:
+                wait = self.backoff.wait(attempt, error.retry_after)
+                attempt += 1
+                if not is_temporary(error) or attempt >= self.tries or time.monotonic() + wait >= until:
+                    error.after_unknown = was_unknown and _leaves_in_doubt(request, error)
+                    raise
+                was_unknown = was_unknown or error.outcome_unknown
+            await self.wire.sleep(wait)
+
+    async def reject_old_server(self) -> None:
+        """Call this before creating jobs, because Corvo 0.3 would ignore the options that it does not know."""
+        if self.server_check.has_passed:
+            return
+        until = time.monotonic() + self.timeout
+        if isinstance(self.wire, Awaiting):  # A burst of first enqueues shares one lookup, if that succeeds.
+            if lookups := self.server_check.lookups.get():
+                await asyncio.wait(lookups, timeout=self.timeout)
+            else:
+                lookups.add(lookup := asyncio.create_task(self._check_server(until)))
+                lookup.add_done_callback(lookups.discard)
+                await lookup
+        if not self.server_check.has_passed:
+            await self._check_server(until)
+
+    async def _check_server(self, until: float) -> None:
+        info = await self.call(GetServerInfoRequest(), GetServerInfoResponse, timeout=until - time.monotonic())
+        if not info.features:
+            problem = f"this SDK needs Corvo 0.5 or newer, but the server is version {info.server_version or 'unknown'}"
+            raise error_of(f"{problem}; upgrade the server", reason="UNSUPPORTED", code="unimplemented")
+        self.server_check.has_passed = True
+
+    async def exchange(self, frame: LifecycleStreamRequest, timeout: float) -> LifecycleStreamResponse:
+        """Sends one frame as a call. Its `retry_id` makes it safe to repeat."""
+        return await self.call(frame, LifecycleStreamResponse, timeout=timeout)
+
+    def stream(
+        self, request: Message, response: type[Response], timeout: float | None = None
+    ) -> AsyncGenerator[Response, None]:
+        """Calls a method that streams its responses. It is not retried."""
+        path = method_path(request.DESCRIPTOR)
+        if self.validate_only:
+            raise _not_checkable(path)
+        return self.wire.stream(path, request, response, timeout, self.metadata())
+
+    async def upload(self, requests: Iterator[Message], response: type[Response]) -> Response:
+        """Calls a method that streams its requests. It is not retried, and errors from `requests` pass through."""
+        raised: list[Exception] = []
+
+        def watched() -> Iterator[Message]:
+            try:
+                yield from requests
+            except Exception as error:  # the wire would take an `OSError` for a broken connection
+                raised.append(error)
+                raise
+
+        try:
+            return await self.wire.upload(method_path(response.DESCRIPTOR), watched(), response, self.metadata())
+        except CorvoError:
+            if raised:
+                raise raised[0] from None
+            raise
+
+    def _complete(self, path: str, request: Message) -> None:
+        """Adds `validate_only` and `min_index`."""
+        fields = request.DESCRIPTOR.fields_by_name
+        if self.min_index and "min_index" in fields:
+            fill(request, min_index=self.min_index)
+        if self.validate_only and "validate_only" in fields:
+            fill(request, validate_only=True)
+        elif self.validate_only and "min_index" not in fields and type(request) is not GetServerInfoRequest:
+            raise _not_checkable(path)
+
+
+def _leaves_in_doubt(request: Message, error: CorvoError) -> bool:
+    """Whether an earlier try may have taken effect, because this error came before the request ID was looked up."""
+    if isinstance(request, LifecycleStreamRequest):  # an executed frame has its errors in its response
+        return True
+    reasons = ("READ_ONLY", "TOO_LARGE", "REQUEST_ID_REUSED")
+    return error.retryable or error.reason in reasons or error.code in ("unauthenticated", "permission_denied")
+
+
+def _not_checkable(path: str) -> CorvoError:
+    return error_of(
+        f"{path.removeprefix('/corvo.v1.')} does not support dry runs; call it without validate_only()",
+        reason="UNSUPPORTED",
+        code="unimplemented",
+    )
+
+
+def fill(message: Message, **fields: object) -> None:
+    """Sets fields of a message."""
+    for name, value in fields.items():
+        setattr(message, name, value)
+
+
+class Calls:
+    """The base class for each group of the client's methods."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+
+    async def _change(self, request: Message, response: type[Response], request_id: str | None) -> Response:
+        """Sends a request that changes something, with a request ID so that it takes effect only once."""
+        fill(request, request_id=request_id or uuid.uuid4().hex)
+        return await self._connection.call(request, response)
+
+
+class SyncCalls:
+    """The base class for each synchronous group of methods. It wraps an asynchronous group whose transport blocks."""
+
+    def __init__(self, calls: Any) -> None:
+        self._calls = calls

@@ -1,0 +1,1 @@
+"""The worker, which fetches jobs, keeps their leases and runs their handlers. Start with `worker`."""

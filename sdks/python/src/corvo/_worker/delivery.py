@@ -1,0 +1,308 @@
+"""The job object that a handler gets as its second argument."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from typing import Any, Generic, Literal, get_args
+
+from typing_extensions import TypeVar
+
+from .._client.work_calls import Committed, Heartbeat, WorkCalls
+from .._core.conversions import one_of
+from .._core.errors import Interrupted, JobCancelledError, NotFoundError, StaleFenceError, WrongStateError
+from .._core.payload import MISSING
+from .._core.threads import run
+from .._jobs.fetched_job import FetchedJob
+from .._jobs.flow import COST_MAX, LimitReport, units
+from .._jobs.job import NewJob
+from .._jobs.outcome import Discard, Outcome, RateLimited, Release, Usage
+from .._transport.connection import Connection
+from ..steps.calls import Steps
+from ..steps.context import StepContext
+from ..steps.output import LogLevel, data_entry, log_entry, text_entries
+from ..steps.sync_calls import SyncSteps
+
+In = TypeVar("In", default=Any)
+State = TypeVar("State", default=Any)
+
+
+@dataclass(slots=True)
+class LeaseState:
+    """What the worker knows about a job's lease.
+
+    Attributes:
+        cancelled: `LEASE_LOST`, `SHUTDOWN` or `TIMEOUT`, or None while the handler may continue.
+        acknowledged: A commit has finished the job, so the handler's return value is ignored.
+        is_stopping: The worker has begun to shut down, so no step's function starts any more.
+        lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
+        is_cleaning_up: The handler has timed out, but the lease is renewed until its process has ended.
+        can_resume: The handler has saved a checkpoint or used a step.
+        was_signalled: The handler's process of the pool has received SIGTERM or SIGINT.
+        charges: The limit and the cost of each call of `charge`.
+        stop_reason: Names the budget that has stopped the job, if any.
+        lose: Called when the server says that the lease is lost.
+        on_cursor: Called from any thread with the cursor of the job's steps, if a heartbeat has one.
+    """
+
+    cancelled: str | None = None
+    acknowledged: bool = False
+    is_stopping: bool = False
+    is_cleaning_up: bool = False
+    can_resume: bool = False
+    was_signalled: bool = False
+    lease_expires_at: datetime | None = None
+    charges: list[tuple[str, int]] = field(default_factory=list)
+    stop_reason: str = ""
+    lose: Callable[[], None] = lambda: None
+    on_cursor: Callable[[str], None] = lambda _: None
+
+    @property
+    def is_ours(self) -> bool:
+        """Whether the worker still wants the lease."""
+        return self.cancelled in (None, "SHUTDOWN") and not self.acknowledged
+
+    def lost_error(self) -> JobCancelledError:
+        """Returns the error that says why the lease is lost."""
+        error = JobCancelledError("LEASE_LOST")
+        if self.stop_reason:
+            error.args = (f"a budget has stopped the job: {self.stop_reason}",)
+        return error
+
+    def report_loss(self, stop_reason: str = "") -> JobCancelledError:
+        """Tells the worker that the lease is lost, and returns the error for the handler."""
+        self.stop_reason = stop_reason
+        self.lose()
+        return self.lost_error()
+
+
+class _Held(FetchedJob[In], Generic[In, State]):
+    """The shared base of `Job` and `SyncJob`."""
+
+    __slots__ = ("__weakref__", "_context", "_lease_state", "connection", "state")
+
+    def __init__(self, context: StepContext, read: Callable[[str], In], connection: Connection, state: State) -> None:
+        super().__init__(context.job, read)
+        self.state = state
+        self.connection = connection
+        self._lease_state = context.lease
+        self._context = context
+
+    @property
+    def cancelled(self) -> str | None:
+        """Why the handler should stop, or None if it may continue.
+
+        The reasons are `LEASE_LOST`, `SHUTDOWN`, `TIMEOUT`, `SUSPENDED` (the job has to wait for a step) and
+        `STEP_FAILED` (a step has stopped the attempt).
+        """
+        return self._lease_state.cancelled or self._context.interruption
+
+    @property
+    def lease_expires_at(self) -> datetime | None:
+        """When the lease expires unless the worker renews it, by the server's clock. None until the first heartbeat."""
+        return self._lease_state.lease_expires_at
+
+    def raise_if_cancelled(self) -> None:
+        """Raises `JobCancelledError` if the handler should stop. Call it regularly in a long `def` handler."""
+        if self._lease_state.cancelled:
+            raise JobCancelledError(self._lease_state.cancelled)
+        if self._context.interruption:
+            raise Interrupted
+
+    def write(self, text: str) -> None:
+        """Streams text, such as a model's tokens, to the job's output. Do not await it.
+
+        Like `data`, it skips what an earlier run of the handler has already written.
+        """
+        self._context.emit(text_entries(text))
+
+    def data(self, value: Any) -> None:
+        """Adds a JSON value of up to 64 KiB to the job's output. Any other value is replaced by a warning."""
+        self._context.emit([data_entry(value)])
+
+    def log(self, message: str, /, level: LogLevel = "info", **fields: Any) -> None:
+        """Adds a log line with structured fields to the job's output, truncated to 64 KiB. See also `LogHandler`."""
+        self._context.emit([log_entry(message, one_of("level", level, get_args(LogLevel)), fields)])
+
+    def charge(self, limit: str, cost: float) -> None:
+        """Reports the attempt's real cost to one of the job's rate limits, such as the tokens that a model has used.
+
+        Calls for the same limit add up, and their sum replaces the cost that the job was enqueued with. This method
+        does not contact the server, so do not await it. The sum is sent when the attempt finishes, even if it fails.
+
+        Args:
+            limit: The name of one of the job's limits.
+            cost: The units that were used, from 0 to 1,000,000,000. A fraction is rounded up.
+
+        Raises:
+            ValueError: The job does not use this limit, or the cost is out of range.
+        """
+        self._lease_state.charges.append((self._own_limit("charge", limit), units("cost", cost, 0)))
+
+    def _own_limit(self, caller: str, limit: str) -> str:
+        names = [use.name for use in self._message.flow.limits]
+        if limit not in names:
+            remedy = f"its limits are: {', '.join(names)}" if names else "add the limit to the job's flow"
+            raise ValueError(f"{caller} names the limit {limit!r:.80}, which the job does not use; {remedy}")
+        return limit
+
+    def _limit_reports(self, outcome: Outcome | None = None) -> list[LimitReport]:
+        """Returns what the attempt reports to its limits. Raises `ValueError` if the outcome names another limit."""
+        costs: dict[str, int] = {}
+        for limit, cost in self._lease_state.charges:
+            costs[limit] = min(COST_MAX, costs.get(limit, 0) + cost)
+        paused = []
+        if isinstance(outcome, RateLimited):
+            limit = self._own_limit("RateLimited", outcome.limit)
+            paused.append(LimitReport(limit, cost=costs.pop(limit, 0), pause=outcome.pause))
+        return [*paused, *(LimitReport(limit, cost=cost) for limit, cost in costs.items())]
+
+    def _shutdown_outcome(self) -> Release | Discard:
+        """Returns the outcome of a handler that the worker's shutdown has cut off."""
+        if self._context.may_restart:
+            return Release()
+        return Discard(
+            "the worker shut down before the handler finished, and a job with a single attempt is not started again; "
+            "raise shutdown_timeout or max_attempts"
+        )
+
+    def _calls(self) -> WorkCalls:
+        """Raises `JobCancelledError` after a cancellation, unless the handler may still save its state."""
+        if self._lease_state.cancelled not in (None, "SHUTDOWN"):
+            self.raise_if_cancelled()
+        return WorkCalls(self.connection)
+
+    async def _commit(self, **words: Any) -> Committed:
+        is_halted = self._context.verdict or self._context.rollback
+        if (not words["keep"] or words.get("add")) and is_halted and self._lease_state.is_ours:
+            raise Interrupted  # The job still has steps to run.
+        if not words["keep"]:
+            if self._context.execution:
+                self._context.execution.output.end(has_returned=True)
+            await self._context.flush(blocking=isinstance(self, SyncJob))
+        limits = () if words["keep"] else self._limit_reports()
+        try:
+            committed = await self._calls().commit(self.id, fence=self.fence, limits=limits, **words)
+        except (StaleFenceError, WrongStateError, NotFoundError) as error:
+            raise self._lease_state.report_loss() from error
+        if words.get("checkpoint", MISSING) is not MISSING:
+            self._lease_state.can_resume = True
+        if committed.state != "active":
+            if words["keep"]:
+                raise self._lease_state.report_loss("per-job budget exceeded")
+            self._lease_state.acknowledged = True
+        return committed
+
+    async def _progress(self, value: Mapping[str, Any]) -> None:
+        if not self._context.is_replaying:
+            await self._context.flush(blocking=isinstance(self, SyncJob))
+            await self._beat(Heartbeat(fence=self.fence, lease=self.lease, progress=value))
+
+    async def _beat(self, heartbeat: Heartbeat) -> bool:
+        lease = (await self._calls().heartbeat({self.id: heartbeat}))[self.id]
+        if not lease.ok:
+            raise self._lease_state.report_loss("per-job budget exceeded" if lease.over_budget else "")
+        self._lease_state.lease_expires_at = lease.expires_at or self._lease_state.lease_expires_at
+        return lease.over_budget
+
+
+class SyncJob(_Held[In, State], SyncSteps):
+    """The second argument of a `def` handler, typed as `SyncJob[Payload, State]`.
+
+    `state` is the value that the worker's `lifespan` yields. Methods that call the server raise `JobCancelledError` if
+    this worker no longer has the job.
+    """
+
+    __slots__ = ()
+
+    def checkpoint(self, value: Any) -> None:
+        """Saves the handler's state (at most 256 KiB as JSON), so that a retry can resume from `last_checkpoint`."""
+        run(self._commit(checkpoint=value, keep=True))
+
+    def progress(self, value: Mapping[str, Any]) -> None:
+        """Publishes the job's progress, such as `{"percent": 40}`, to the dashboard and to event subscribers."""
+        run(self._progress(value))
+
+    def usage(self, usage: Usage) -> bool:
+        """Reports the tokens and cost used since the last report. Returns True if the job has exceeded a budget."""
+        return run(self._beat(Heartbeat(fence=self.fence, lease=self.lease, usage=usage)))
+
+    def commit(
+        self,
+        *,
+        add: Iterable[NewJob] = (),
+        checkpoint: Any = MISSING,
+        usage: Usage | None = None,
+        result: Any = MISSING,
+        keep: bool = False,
+        exit_chain: bool = False,
+        agent_status: Literal["continue", "hold", "done"] | None = None,
+        hold_reason: str = "",
+    ) -> Committed:
+        """Atomically saves a checkpoint, reports usage and enqueues child jobs. See `Job.commit` for the arguments."""
+        end = {"exit_chain": exit_chain, "agent_status": agent_status, "hold_reason": hold_reason}
+        return run(self._commit(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end))
+
+
+class Job(_Held[In, State], Steps):
+    """The second argument of an `async def` handler, typed as `Job[Payload, State]`.
+
+    `state` is the value that the worker's `lifespan` yields. If the handler should stop, it gets a `CancelledError`,
+    and `cancelled` says why. Methods that call the server raise `JobCancelledError` if this worker no longer has the
+    job.
+    """
+
+    __slots__ = ()
+
+    async def checkpoint(self, value: Any) -> None:
+        """Saves the handler's state (at most 256 KiB as JSON), so that a retry can resume from `last_checkpoint`.
+
+        A handler that is cancelled by the worker's shutdown still has 2 seconds to call it.
+        """
+        await self._commit(checkpoint=value, keep=True)
+
+    async def progress(self, value: Mapping[str, Any]) -> None:
+        """Publishes the job's progress, such as `{"percent": 40}`, to the dashboard and to event subscribers."""
+        await self._progress(value)
+
+    async def usage(self, usage: Usage) -> bool:
+        """Reports the tokens and cost used since the last report. Returns True if the job has exceeded a budget.
+
+        If that budget holds or cancels the job, the handler is cancelled.
+        """
+        return await self._beat(Heartbeat(fence=self.fence, lease=self.lease, usage=usage))
+
+    async def commit(
+        self,
+        *,
+        add: Iterable[NewJob] = (),
+        checkpoint: Any = MISSING,
+        usage: Usage | None = None,
+        result: Any = MISSING,
+        keep: bool = False,
+        exit_chain: bool = False,
+        agent_status: Literal["continue", "hold", "done"] | None = None,
+        hold_reason: str = "",
+    ) -> Committed:
+        """Atomically saves a checkpoint, reports usage and enqueues child jobs. It also completes the job by default.
+
+        Args:
+            add: The jobs to enqueue as children of this job, created with `corvo.add`. At most 10,000 and 15 MiB.
+            checkpoint: State for the next attempt, at most 256 KiB as JSON. By default, the previous checkpoint is
+                kept.
+            usage: The tokens and cost that were used since the last report.
+            result: The job's result, at most 256 KiB as JSON.
+            keep: True keeps the job running. Otherwise the call completes the job, and the handler's return value is
+                ignored. You cannot combine it with `result`, `exit_chain` or `agent_status`.
+            exit_chain: True skips the remaining steps of the job's chain.
+            agent_status: `continue` asks for another iteration, and `hold` asks for approval.
+            hold_reason: Tells the approver why the job is held, in at most 4 KiB.
+        """
+        end = {"exit_chain": exit_chain, "agent_status": agent_status, "hold_reason": hold_reason}
+        return await self._commit(add=add, checkpoint=checkpoint, usage=usage, result=result, keep=keep, **end)
+
+    def for_thread(self) -> SyncJob[In, State]:
+        """Returns this job with blocking methods. Only the SDK calls it."""
+        blocking = replace(self.connection, wire=self.connection.wire.blocking())
+        return SyncJob(self._context, self._read, blocking, self.state)

@@ -1,0 +1,105 @@
+"""Tells the server about attempts that did not complete their job."""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from typing import Any
+
+from corvo.v1.step_pb2 import STEP_ACTION_LEASE_LOST, StepUpdate, Suspension
+
+from .._client.client import Client
+from .._core.errors import CorvoError, JobCancelledError, is_lease_lost
+from .._core.payload import MISSING
+from .._core.retry import Backoff
+from .._jobs.failures import described
+from .._jobs.flow import encode_reports
+from .._jobs.outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend
+from .._jobs.requests import new_request_id
+from ..steps.host import Rejection
+from .delivery import Job
+from .worker_options import WorkerEvent
+
+_SHORT_TEXT_MAX = 200
+"""If a proxy rejects an error and its backtrace as too large, this many characters of the error are sent."""
+
+
+class Unstarted(Release):
+    """The worker gives back a job that it has fetched but not started."""
+
+
+async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> WorkerEvent:
+    """Fails, releases or suspends a job, and keeps retrying during an outage until the worker stops."""
+    await job._context.flush()
+    if isinstance(outcome, Suspend):
+        return await _suspend(job, outcome)
+    error = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
+    cause = error if isinstance(error, BaseException) else outcome.__cause__ or outcome
+    request_id = new_request_id()  # the same for each try, so that it counts once
+    while True:
+        try:
+            state = await _report(client, job, outcome, request_id)
+            return WorkerEvent("released" if state is None else "failed", job=job, error=cause, detail=state)
+        except CorvoError as refused:
+            if refused.code == "invalid_argument" and getattr(outcome, "checkpoint", MISSING) is not MISSING:
+                return await report(client, job, Failed(refused))
+            if is_lease_lost(refused) and isinstance(cause, JobCancelledError):  # The handler has noticed it first.
+                return WorkerEvent("lease_lost", job=job, error=cause)
+            if refused.reason == "CANCELLED" or not (refused.retryable or refused.outcome_unknown):
+                return WorkerEvent("report_refused", job=job, error=refused)
+        await asyncio.sleep(Backoff().wait(30))
+
+
+async def _suspend(job: Job[Any, Any], outcome: Suspend) -> WorkerEvent:
+    if not outcome.steps:
+        return WorkerEvent("suspended", job=job, detail=str(outcome))
+    until = Suspension(steps=outcome.steps, count=outcome.count, limits=encode_reports(job._limit_reports()))
+    update = StepUpdate(job_id=job.id, fence=job.fence, cursor=outcome.cursor, suspend=until, late_ms=outcome.late_ms)
+    try:
+        await job._context.host.update(update)
+    except Rejection as rejection:
+        if rejection.action != STEP_ACTION_LEASE_LOST:  # A suspension that was resent finds that its lease is gone.
+            raise rejection.error from None
+    outcome.is_reported = True
+    if outcome.late_ms and not update.late_ms:
+        job._context.host.report_late(job._message, outcome.late_ms)
+    return WorkerEvent("suspended", job=job, detail=str(outcome))
+
+
+async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_id: str) -> str | None:
+    """Returns the job's new state after a failure, and None after a release."""
+    limits = job._limit_reports(outcome)
+    if isinstance(outcome, (Snooze, Release)):
+        delay, reason = (outcome.delay, outcome.reason) if isinstance(outcome, Snooze) else (0, "")
+        await client.release(
+            job.id,
+            fence=job.fence,
+            checkpoint=outcome.checkpoint,
+            delay=delay,
+            reason=reason,
+            unstarted=isinstance(outcome, Unstarted),
+            between_steps=job._context.is_between_steps,
+            limits=limits,
+            request_id=request_id,
+        )
+        return None
+    if isinstance(outcome, Cancel):
+        reason = outcome.reason or str(outcome.__cause__ or "")
+        await client.release(job.id, fence=job.fence, cancel=True, reason=reason, limits=limits, request_id=request_id)
+        return None
+    text, backtrace = described(outcome)
+    fail = partial(
+        client.fail,
+        job.id,
+        fence=job.fence,
+        retry_after=outcome.after if isinstance(outcome, Retry) else None,
+        final=isinstance(outcome, Discard),
+        limits=limits,
+    )
+    try:
+        failed = await fail(text, backtrace=backtrace, request_id=request_id)
+    except CorvoError as error:
+        if error.reason != "TOO_LARGE":
+            raise
+        failed = await fail(text[:_SHORT_TEXT_MAX], request_id=f"{request_id}-short")
+    return failed.status
