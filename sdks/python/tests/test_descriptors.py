@@ -10,7 +10,7 @@ from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.message import Message
 
 import corvo
-from corvo._gen.types_gen import Priority
+from corvo._gen.words_gen import Priority
 from corvo._jobs.job_options import OPTION_FIELDS
 from corvo._transport.connection import Connection
 from corvo._worker.acks import ack_item

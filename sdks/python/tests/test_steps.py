@@ -15,8 +15,9 @@ from typing import Any
 import pytest
 
 import corvo
+from corvo._client.step_records import Records
 from corvo.steps import scheduler
-from corvo.steps.records import RecordCache, Records
+from corvo.steps.records import RecordCache
 from corvo.testing import Worked, work
 
 pytestmark = pytest.mark.usefixtures("idle_clock")

@@ -51,9 +51,11 @@ export function pythonFiles(model) {
     "from datetime import UTC, datetime\nfrom functools import cached_property\nfrom typing import Any, Generic, Literal\n",
     "from typing_extensions import TypeVar\n",
     `from corvo.v1 import ${modules.map((name) => `${name}_pb2`).join(", ")}\n`,
-    "from .._core import conversions as convert\nfrom .._core.conversions import Duration\nfrom .._jobs.flow import Flow, decode_flow",
+    "from .._core import conversions as convert\nfrom .._core.conversions import Duration\nfrom .flow_types import Flow, decode_flow",
   ];
-  const names = [...model.wordTypes, ...types].map(({ name }) => name);
+  const namesOf = (list) => list.map(({ name }) => name);
+  const importFrom = (module, names) => `from ${module} import (\n${names.map((name) => `    ${name},\n`).join("")})`;
+  imports.push(importFrom(".words_gen", namesOf(model.wordTypes)));
   const converters = types.flatMap((type) => [
     ...(type.output ? [converterName("decode", type)] : []),
     ...(type.input ? [converterName("encode", type)] : []),
@@ -79,33 +81,44 @@ export function pythonFiles(model) {
     ];
   };
   const { everyday, administrative } = splitByAudience(model);
-  const namesIn = (part) =>
-    names.filter((name) => [...part.types, ...part.wordTypes].some((type) => type.name === name));
+  const generated = new Set(namesOf([...model.wordTypes, ...types]));
+  const sortedNames = (list) =>
+    namesOf([...list])
+      .filter((name) => generated.has(name))
+      .sort();
   const exportList = (exported) => `\n__all__ = [\n${exported.map((name) => `    "${name}",\n`).join("")}]`;
-  const adminNames = namesIn(administrative).sort();
+  const everydayList = (list) =>
+    `${exportList(sortedNames(list))}\n"""The types that \`corvo\` exports. The others are in \`corvo.admin\`."""`;
   return {
     "sdks/python/src/corvo/admin.py": [
       '"""The types of the calls that search jobs and manage queues, limits, access and the server."""\n',
       "from ._client.admin_calls import CallerIdentity",
-      `from ._gen.types_gen import (\n${adminNames.map((name) => `    ${name},\n`).join("")})`,
-      exportList(["CallerIdentity", ...adminNames]),
+      importFrom("._gen.types_gen", sortedNames(administrative.types)),
+      importFrom("._gen.words_gen", sortedNames(administrative.wordTypes)),
+      exportList(["CallerIdentity", ...sortedNames([...administrative.types, ...administrative.wordTypes])]),
     ],
-    "sdks/python/src/corvo/_gen/types_gen.py": [
-      '"""The generated types, with their converters. Import them from `corvo` or `corvo.admin`."""\n',
-      imports,
-      `${exportList(namesIn(everyday).sort())}\n"""The types that \`corvo\` exports. The others are in \`corvo.admin\`."""`,
-      '\nResult = TypeVar("Result", default=Any)\n',
+    // These have a file of their own, because the hand-written `flow_types` needs one, and `types_gen` needs that file.
+    "sdks/python/src/corvo/_gen/words_gen.py": [
+      '"""The generated types whose values are words. Import them from `corvo` or `corvo.admin`."""\n',
+      "from typing import Literal",
+      `${everydayList(everyday.wordTypes)}\n`,
       model.wordTypes.map((type) => [
         `${type.name} = Literal[${type.words.map((word) => `"${word}"`).join(", ")}]`,
         doc(type, ""),
       ]),
+    ],
+    "sdks/python/src/corvo/_gen/types_gen.py": [
+      '"""The generated types, with their converters. Import them from `corvo` or `corvo.admin`."""\n',
+      imports,
+      everydayList(everyday.types),
+      '\nResult = TypeVar("Result", default=Any)',
       types.map((type) => [dataclass(type, doc), type.output && decoder(type), type.input && encoder(type)]),
     ],
     "sdks/python/src/corvo/_gen/calls_gen.py": [
       '"""The administrative calls, each in an asynchronous and a synchronous form."""\n',
       imports,
-      "from .._transport.connection import Calls, SyncCalls\nfrom .._core.job_ref import JobRef, job_ref_text\nfrom .._core.threads import iterate, run",
-      `from .types_gen import (\n${[...names, ...converters].map((name) => `    ${name},\n`).join("")})`,
+      "from .._core.calls import Calls, SyncCalls\nfrom .._core.job_ref import JobRef, job_ref_text\nfrom .._core.threads import iterate, run",
+      importFrom(".types_gen", [...namesOf(types), ...converters]),
       [false, true].map((isSync) => [...groups, client].map((group) => groupClass(group, isSync))),
     ],
   };

@@ -12,6 +12,7 @@ The types of the administrative calls, such as `JobFilter` and `QueueInfo`, are 
 from . import admin as admin, outbox as outbox
 from ._client.client import Client as Client, connect as connect
 from ._client.enqueue_calls import Batch as Batch, Callback as Callback, add as add
+from ._client.finished import JobFailedError as JobFailedError
 from ._client.step_calls import (
     JobSteps as JobSteps,
     OutputEntry as OutputEntry,
@@ -28,6 +29,7 @@ from ._client.work_calls import (
     Lease as Lease,
     WorkerFacts as WorkerFacts,
 )
+from ._core.enqueued import Enqueued as Enqueued
 from ._core.errors import (
     BudgetExceededError as BudgetExceededError,
     CallTimeoutError as CallTimeoutError,
@@ -36,7 +38,6 @@ from ._core.errors import (
     InvalidRequestError as InvalidRequestError,
     JobCancelled as JobCancelled,
     JobCancelledError as JobCancelledError,
-    JobFailedError as JobFailedError,
     NotFoundError as NotFoundError,
     OutOfSpaceError as OutOfSpaceError,
     OverloadedError as OverloadedError,
@@ -54,17 +55,13 @@ from ._core.errors import (
 )
 from ._core.job_ref import IdempotencyKey as IdempotencyKey, JobRef as JobRef, UniqueJob as UniqueJob
 from ._core.payload import Bytes as Bytes
+from ._gen.flow_types import Flow as Flow, Sequence as Sequence, Use as Use
 from ._gen.types_gen import *  # noqa: F403 (its `__all__` lists only the everyday types, such as `JobInfo`)
+from ._gen.words_gen import *  # noqa: F403
 from ._jobs.cron import Cron as Cron
 from ._jobs.fetched_job import FetchedJob as FetchedJob
-from ._jobs.flow import Collect as Collect, Flow as Flow, LimitReport as LimitReport, Sequence as Sequence, Use as Use
-from ._jobs.job import (
-    Enqueued as Enqueued,
-    JobDefinition as JobDefinition,
-    NewJob as NewJob,
-    define_job as define_job,
-    job as job,
-)
+from ._jobs.flow import Collect as Collect, LimitReport as LimitReport
+from ._jobs.job import JobDefinition as JobDefinition, NewJob as NewJob, define_job as define_job
 from ._jobs.job_options import Agent as Agent, EnqueueOptions as EnqueueOptions
 from ._jobs.jsonable import jsonable as jsonable
 from ._jobs.outcome import (
@@ -86,6 +83,7 @@ from ._transport.servers import Tls as Tls
 from ._worker.attempt import AroundJob as AroundJob, Middleware as Middleware
 from ._worker.current import current_job as current_job, current_step as current_step
 from ._worker.delivery import Job as Job, SyncJob as SyncJob
+from ._worker.handler import job as job
 from ._worker.worker import Worker as Worker
 from ._worker.worker_options import WorkerEvent as WorkerEvent, log_event as log_event
 from .steps.calls import Child as Child

@@ -12,7 +12,6 @@ from ._gen.types_gen import (
     BatchInfo,
     BillingRow,
     BudgetInfo,
-    BulkAction,
     BulkGroup,
     BulkItemOutcome,
     BulkPreview,
@@ -48,13 +47,11 @@ from ._gen.types_gen import (
     LimitHolder,
     LimitInfo,
     LimitKeyInfo,
-    LimitKeyState,
     LimitKeys,
     LimitOverride,
     NamespaceInfo,
     NewKey,
     NodeInfo,
-    OnExceed,
     Permission,
     PolicyInfo,
     PreviewRetryResult,
@@ -84,14 +81,19 @@ from ._gen.types_gen import (
     UsageGroup,
     UsageSummary,
     UsageTotals,
-    WaitCode,
-    WaitKind,
     WaitReason,
     WaitingStep,
     WaitingSteps,
     WebhookDelivery,
     WebhookInfo,
     WorkerInfo,
+)
+from ._gen.words_gen import (
+    BulkAction,
+    LimitKeyState,
+    OnExceed,
+    WaitCode,
+    WaitKind,
 )
 
 __all__ = [

@@ -14,8 +14,8 @@ from typing import Any, NamedTuple, TypeVar, Unpack
 
 from google.protobuf.json_format import MessageToDict
 
-from ._jobs.job import JobDefinition
-from ._jobs.job_options import EnqueueOptions, enqueue_request
+from ._jobs.job import JobDefinition, enqueue_request
+from ._jobs.job_options import EnqueueOptions
 
 __all__ = ["Row", "add", "add_async", "row"]
 

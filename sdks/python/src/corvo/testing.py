@@ -24,17 +24,19 @@ from ._client.client import Client
 from ._client.dev_server import DevServer
 from ._client.step_calls import OutputEntry, StepInfo, decode_entry, decode_step
 from ._client.sync_client import SyncClient
+from ._core.calls import fill
 from ._core.conversions import millis, moment
 from ._core.errors import error_of
 from ._core.payload import MISSING, optional_json, parsed
 from ._core.threads import run
+from ._gen.flow_types import Flow, decode_flow
 from ._gen.types_gen import Artifact, JobBatch
-from ._jobs.flow import Flow, decode_flow, encode_flow
-from ._jobs.job import JobDefinition, OnError
-from ._jobs.job_options import DEFAULT_BACKOFF, flow_of
+from ._jobs.flow import encode_flow
+from ._jobs.job import JobDefinition, OnError, flow_of
+from ._jobs.job_options import DEFAULT_BACKOFF
 from ._jobs.outcome import Continue, Done, Failed, Hold, Outcome, RateLimited, Retry, Snooze, Suspend, Usage
 from ._jobs.requests import decode_usage
-from ._transport.connection import Connection, fill
+from ._transport.connection import Connection
 from ._transport.http1 import Metadata
 from ._transport.wire import Wire
 from ._worker.attempt import AroundJob, Middleware, attempt, call_handler
@@ -367,7 +369,7 @@ async def work(
     with closing(StepHost(connection, asyncio.get_running_loop() if job.is_async else None)) as host:
         while True:
             context = StepContext(host, copy(message), lease_state)
-            held: Job[In, Any] = Job(context, job.payload.decode, connection, state)
+            held: Job[In, Any] = Job(context, lease_state, job.payload.decode, connection, state)
             outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
             if not (isinstance(outcome, Suspend) and store.resume(outcome)):
                 outcome = store.conclude(outcome)

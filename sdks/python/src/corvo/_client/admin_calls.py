@@ -12,7 +12,9 @@ from corvo.v1 import batch_pb2, budget_pb2
 
 from .._core.conversions import items, queue_name
 from .._gen.calls_gen import AccessBase, BatchesBase, BudgetsBase
-from .._gen.types_gen import BudgetInfo, Identity, OnExceed, Permission, decode_budget_info
+from .._gen.types_gen import BudgetInfo, Identity, Permission, decode_budget_info
+from .._gen.words_gen import OnExceed
+from .._transport.connection import Connection
 from .enqueue_calls import Callback, callback_fields
 
 
@@ -53,6 +55,8 @@ class Access(AccessBase):
 
 class Batches(BatchesBase):
     """Creates batches, and reads batches, chains, dependencies and child jobs. Use it as `client.batches`."""
+
+    _connection: Connection
 
     async def create(self, callback: Callback | None = None, *, request_id: str | None = None) -> str:
         """Creates an open batch and returns its ID.

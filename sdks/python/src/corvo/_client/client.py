@@ -11,7 +11,6 @@ from typing import Any, Literal, Self, Unpack, get_args, overload
 from typing_extensions import TypeVar
 
 from .._core.conversions import Duration, one_of, seconds, whole
-from .._core.errors import JobFailedError
 from .._core.job_ref import JobRef
 from .._gen.types_gen import JobInfo
 from .._jobs.job import JobDefinition
@@ -21,7 +20,7 @@ from .._transport.endpoint import DEFAULT_URL
 from .._transport.servers import Servers, Tls, addresses
 from .._transport.wire import Awaiting, Blocking
 from .admin_calls import Access, Batches, Budgets
-from .finished import JobWaiters
+from .finished import JobFailedError, JobWaiters
 from .job_calls import JobCalls
 from .schedules import Schedules
 from .search import Search

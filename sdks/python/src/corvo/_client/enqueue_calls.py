@@ -9,13 +9,15 @@ from typing import Any, TypeVar, Unpack
 
 from corvo.v1 import batch_pb2, worker_pb2 as pb
 
+from .._core.calls import Calls, fill
+from .._core.enqueued import Enqueued
 from .._core.errors import CorvoError
 from .._core.payload import MISSING
 from .._core.threads import PerLoop
-from .._jobs.job import Enqueued, JobDefinition, NewJob
-from .._jobs.job_options import EnqueueOptions, enqueue_request, later_options, payload_text, queue_of
+from .._jobs.job import JobDefinition, NewJob, enqueue_request, later_options, payload_text, queue_of
+from .._jobs.job_options import EnqueueOptions
 from .._jobs.requests import PAYLOAD_BYTES_DEFAULT, new_request_id, reject_large_payloads, split
-from .._transport.connection import Calls, Connection, fill
+from .._transport.connection import Connection
 from .._transport.wire import Awaiting
 from .enqueue_merger import EnqueueMerger, enqueue_alone, enqueued
 
@@ -50,6 +52,8 @@ class Batch:
 
 class EnqueueCalls(Calls):
     """Calls that add jobs."""
+
+    _connection: Connection
 
     async def enqueue(
         self, job: JobDefinition[In, Any] | str, payload: In, **options: Unpack[EnqueueOptions]

@@ -15,10 +15,11 @@ from dataclasses import dataclass, replace
 
 from corvo.v1 import worker_pb2 as pb
 
+from .._core.calls import fill
+from .._core.enqueued import Enqueued
 from .._core.errors import CorvoError, error_of, frame_error, is_temporary
-from .._jobs.job import Enqueued
 from .._jobs.requests import new_request_id
-from .._transport.connection import Connection, fill
+from .._transport.connection import Connection
 
 _FRAME_BYTES_MAX = 64 * 1024
 _FRAME_JOBS_MAX = 200

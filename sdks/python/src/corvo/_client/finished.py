@@ -16,7 +16,8 @@ from dataclasses import replace
 from .._core.errors import CorvoError, error_of, is_temporary
 from .._core.job_ref import JobRef, job_ref_text
 from .._core.threads import iterate, post, run
-from .._gen.types_gen import Event, EventType, JobInfo
+from .._gen.types_gen import Event, JobInfo
+from .._gen.words_gen import EventType
 from .._transport.connection import Connection
 from .._transport.servers import Servers
 from .._transport.wire import Cancellable
@@ -37,6 +38,15 @@ _REST_S = 30.0
 """How long to poll after the stream was too busy or was rejected."""
 _LINGER_S = 0.25
 """The stream outlives the last caller, so that calls in a row share it."""
+
+
+class JobFailedError(CorvoError):
+    """The job that `call` waited for is dead or cancelled. `job` has its state and its errors."""
+
+    def __init__(self, job: JobInfo) -> None:
+        last = job.errors[-1].error if job.errors else job.state
+        super().__init__(f"job {job.id} is {job.state}: {last}", reason="JOB_FAILED", code="aborted")
+        self.job = job
 
 
 class _Waiter:

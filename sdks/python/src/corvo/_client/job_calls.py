@@ -13,7 +13,9 @@ from .._core.errors import CorvoError, error_of, is_temporary, report_damaged
 from .._core.job_ref import JobRef, job_ref_text
 from .._core.payload import MISSING, optional_json
 from .._gen.calls_gen import ClientBase
-from .._gen.types_gen import Event, EventType, JobInfo, Restored, decode_event, decode_job_info, decode_restored
+from .._gen.types_gen import Event, JobInfo, Restored, decode_event, decode_job_info, decode_restored
+from .._gen.words_gen import EventType
+from .._transport.connection import Connection
 
 _JOBS_PER_CALL = 100
 """Each job can take 768 KiB with its payload, result and checkpoint."""
@@ -22,6 +24,8 @@ _PART_BYTES = 1024 * 1024
 
 class JobCalls(ClientBase):
     """Reads and revises jobs, streams events, and transfers backups."""
+
+    _connection: Connection
 
     async def job(self, job_id: JobRef) -> JobInfo:
         """Returns a job with its state, payload, result and errors. Raises `NotFoundError` if it does not exist."""

@@ -6,19 +6,22 @@ from typing import Any, TypeVar, Unpack
 
 from corvo.v1 import schedule_pb2 as pb
 
+from .._core.calls import fill
 from .._core.conversions import Duration, millis
 from .._gen.calls_gen import SchedulesBase
-from .._gen.types_gen import CatchUp, Overlap
+from .._gen.words_gen import CatchUp, Overlap
 from .._jobs.cron import Cron
-from .._jobs.job import JobDefinition
-from .._jobs.job_options import JobOptions, enqueue_request
-from .._transport.connection import fill
+from .._jobs.job import JobDefinition, enqueue_request
+from .._jobs.job_options import JobOptions
+from .._transport.connection import Connection
 
 In = TypeVar("In")
 
 
 class Schedules(SchedulesBase):
     """Manages schedules, which enqueue jobs at recurring times. Use it as `client.schedules`."""
+
+    _connection: Connection
 
     async def put(
         self,

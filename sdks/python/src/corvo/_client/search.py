@@ -11,17 +11,16 @@ from .._core.conversions import items, one_of, whole, without_none
 from .._core.errors import WrongStateError, report_damaged
 from .._gen.calls_gen import SearchBase
 from .._gen.types_gen import (
-    BulkAction,
     BulkPreview,
     BulkResult,
     FoundJob,
     FoundJobs,
     JobFilter,
-    Priority,
     decode_bulk_result,
     decode_found_jobs,
     encode_job_filter,
 )
+from .._gen.words_gen import BulkAction, Priority
 
 _ALL_JOBS = JobFilter()
 

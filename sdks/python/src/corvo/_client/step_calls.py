@@ -10,14 +10,15 @@ from typing import Any, Literal
 
 from corvo.v1 import job_pb2, output_pb2, step_pb2
 
+from .._core.calls import Calls
 from .._core.conversions import enum_word
 from .._core.errors import CorvoError, is_temporary
 from .._core.job_ref import JobRef, job_ref_text
 from .._core.payload import json_text, parsed
 from .._jobs.outcome import Usage
 from .._jobs.requests import decode_usage
-from .._transport.connection import Calls
-from ..steps.records import Records
+from .._transport.connection import Connection
+from .step_records import Records
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,6 +139,8 @@ class OutputEntry:
 
 class StepCalls(Calls):
     """Sends signals to jobs, and reads their steps and output."""
+
+    _connection: Connection
 
     async def signal(self, job: JobRef, name: str, value: Any = True, *, request_id: str | None = None) -> Signalled:
         """Sends a signal to an unfinished job. If the job is not waiting for it yet, Corvo keeps it until it does.

@@ -9,7 +9,9 @@ from collections.abc import AsyncIterator, Callable, Coroutine, Iterator, Sequen
 from functools import cached_property, update_wrapper
 from typing import Any, Concatenate, Generic, ParamSpec, Self, TypeVar, Unpack, overload
 
+from .._core.calls import SyncCalls
 from .._core.conversions import Duration
+from .._core.enqueued import Enqueued
 from .._core.job_ref import JobRef
 from .._core.threads import iterate, run
 from .._gen.calls_gen import (
@@ -20,10 +22,10 @@ from .._gen.calls_gen import (
     SyncSchedulesBase,
     SyncSearchBase,
 )
-from .._gen.types_gen import CatchUp, JobInfo, Overlap
-from .._jobs.job import Enqueued, JobDefinition
+from .._gen.types_gen import JobInfo
+from .._gen.words_gen import CatchUp, Overlap
+from .._jobs.job import JobDefinition
 from .._jobs.job_options import EnqueueOptions, JobOptions
-from .._transport.connection import SyncCalls
 from .._transport.servers import Tls
 from .admin_calls import Access, Batches, Budgets
 from .client import Client, Result, Transport, connection

@@ -16,8 +16,7 @@ from .._core.payload import MISSING, object_json, optional_json, parsed
 from .._gen.types_gen import Artifact
 from .._jobs.fetched_job import FetchedJob
 from .._jobs.flow import LimitReport, encode_reports
-from .._jobs.job import JobDefinition, NewJob
-from .._jobs.job_options import queue_of
+from .._jobs.job import JobDefinition, NewJob, queue_of
 from .._jobs.outcome import Usage
 from .._jobs.requests import artifact_messages, new_request_id, split, usage_report
 from .._transport.connection import SDK_NAME, SDK_VERSION

@@ -10,8 +10,7 @@ if TYPE_CHECKING:
 
     from corvo.v1.worker_pb2 import ErrorDetail, FrameError
 
-    from .._gen.types_gen import JobInfo
-    from .._jobs.job import Enqueued
+    from .enqueued import Enqueued
 
 _UNKNOWN = frozenset({"OUTCOME_UNKNOWN", "UNAVAILABLE", "TIMEOUT", "CANCELLED"})
 _LATER = frozenset({"OVERLOADED", "NOT_LEADER", "SHUTTING_DOWN", "TOO_MANY_STREAMS"})
@@ -130,15 +129,6 @@ class QuotaExceededError(CorvoError):
 
 class OutOfSpaceError(CorvoError):
     """The server's disk or memory is full, so it rejects new jobs. Workers can still finish jobs."""
-
-
-class JobFailedError(CorvoError):
-    """The job that `call` waited for is dead or cancelled. `job` has its state and its errors."""
-
-    def __init__(self, job: JobInfo) -> None:
-        last = job.errors[-1].error if job.errors else job.state
-        super().__init__(f"job {job.id} is {job.state}: {last}", reason="JOB_FAILED", code="aborted")
-        self.job = job
 
 
 class JobCancelledError(CorvoError):

@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Protocol, TypeAlias
 
 from .errors import error_of
 
-if TYPE_CHECKING:
-    from .._jobs.job import JobDefinition
+
+class HasQueue(Protocol):
+    """A job definition, of which a reference needs only the queue."""
+
+    @property
+    def queue(self) -> str: ...
 
 
 @dataclass(frozen=True, slots=True)
 class UniqueJob:
     """Identifies the latest job that was enqueued with this `unique_key`. `queue` can also be a job definition."""
 
-    queue: JobDefinition[Any, Any] | str
+    queue: HasQueue | str
     unique_key: str
 
 

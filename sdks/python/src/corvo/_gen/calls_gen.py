@@ -17,11 +17,8 @@ from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk
 
 from .._core import conversions as convert
 from .._core.conversions import Duration
-from .._jobs.flow import Flow, decode_flow
-from .._transport.connection import Calls, SyncCalls
-from .._core.job_ref import JobRef, job_ref_text
-from .._core.threads import iterate, run
-from .types_gen import (
+from .flow_types import Flow, decode_flow
+from .words_gen import (
     StepKind,
     StepState,
     WaitCode,
@@ -38,6 +35,11 @@ from .types_gen import (
     Priority,
     OnExceed,
     BulkAction,
+)
+from .._core.calls import Calls, SyncCalls
+from .._core.job_ref import JobRef, job_ref_text
+from .._core.threads import iterate, run
+from .types_gen import (
     ServerInfo,
     PreviewRetryResult,
     PreviewedStep,

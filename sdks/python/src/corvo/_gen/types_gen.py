@@ -17,92 +17,43 @@ from corvo.v1 import admin_pb2, agent_pb2, auth_pb2, batch_pb2, budget_pb2, bulk
 
 from .._core import conversions as convert
 from .._core.conversions import Duration
-from .._jobs.flow import Flow, decode_flow
+from .flow_types import Flow, decode_flow
+from .words_gen import (
+    StepKind,
+    StepState,
+    WaitCode,
+    WaitKind,
+    JobState,
+    SequenceMode,
+    HoldKind,
+    LimitKeyState,
+    Overlap,
+    CatchUp,
+    Backoff,
+    EventType,
+    CancelStatus,
+    Priority,
+    OnExceed,
+    BulkAction,
+)
 
 __all__ = [
     "AgentPosition",
     "Artifact",
-    "Backoff",
     "BatchCounts",
-    "CancelStatus",
-    "CatchUp",
     "Dependency",
     "Event",
-    "EventType",
     "HoldInfo",
-    "HoldKind",
     "JobBatch",
     "JobError",
     "JobInfo",
-    "JobState",
     "JobToken",
-    "Overlap",
-    "Priority",
     "ScheduleInfo",
     "ScheduleRun",
-    "SequenceMode",
-    "StepKind",
-    "StepState",
 ]
 """The types that `corvo` exports. The others are in `corvo.admin`."""
 
 Result = TypeVar("Result", default=Any)
-
-StepKind = Literal["run", "wait", "call", "question", "rollback"]
-"""What a step does."""
-StepState = Literal["open", "completed", "failed", "cancelled"]
-"""The state of a step."""
-WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling"]
-"""A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
-details.
-"""
-WaitKind = Literal["signal", "sleep", "question", "child", "race"]
-"""What a suspended job is waiting for at one step."""
-JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
-"""The state of a job."""
-SequenceMode = Literal["append", "replace", "collect", "cancel"]
-"""What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
-with the same mode. Otherwise the new job is appended.
-"""
-HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"]
-"""What has put a job on hold."""
-LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
-"""Whether a limit currently allows the jobs with a given key, such as a customer ID, to start."""
-Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
-"""What a schedule does when a run is due but the job from its previous run has not finished."""
-CatchUp = Literal["last", "none", "all"]
-"""What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
-than a minute late, not counting jitter.
-"""
-Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"]
-"""How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
-together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter`
-(a random delay between half and all of the exponential delay). The default is `exponential`, which also applies
-to unknown values.
-"""
-EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted"]
-"""The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
-`queue_paused`.
-"""
-CancelStatus = Literal["cancelled", "cancelling"]
-"""`cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
-`cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
-with steps stays unfinished while its handler undoes the work of those steps.
-"""
-Priority = Literal["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]
-"""The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
-`9`. Unknown values mean `normal`.
-"""
-OnExceed = Literal["hold", "reject", "alert_only"]
-"""What happens when the budget is exceeded: `hold` (the default) holds jobs, `reject` rejects requests, and
-`alert_only` only emits an event.
-"""
-BulkAction = Literal["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]
-"""The action to apply: `retry`, `delete`, `cancel`, `move`, `requeue`, `change_priority`, `hold`, `approve` or
-`reject`. A job can be held for several reasons at once, and `approve` and `reject` decide only the first entry
-in its `holds`. Both actions skip a job that got a new hold after this request or `search.preview` selected it.
-They never answer a step's question or grant a budget reservation.
-"""
 
 
 @dataclass(frozen=True, slots=True)

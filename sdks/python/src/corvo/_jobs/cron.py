@@ -7,7 +7,7 @@ from typing import Any
 
 from .._core.conversions import Duration
 from .._core.payload import MISSING
-from .._gen.types_gen import CatchUp, Overlap
+from .._gen.words_gen import CatchUp, Overlap
 
 
 @dataclass(frozen=True, slots=True)

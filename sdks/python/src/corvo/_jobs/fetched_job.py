@@ -7,8 +7,8 @@ from datetime import UTC, datetime, timedelta
 from typing import Any, Generic, TypeVar
 
 from .._core.payload import parsed
+from .._gen.flow_types import Flow, decode_flow
 from .._gen.types_gen import AgentPosition, JobBatch, decode_agent_position, decode_job_batch
-from .flow import Flow, decode_flow
 
 In = TypeVar("In")
 _EPOCH = datetime.fromtimestamp(0, UTC)

@@ -1,64 +1,46 @@
-"""Job definitions, which tie a queue to its handler, its default options, and the types of its payload and result."""
+"""Job definitions, which tie a queue to its handler, its default options, and the types of its payload and result.
+
+This module also builds the request for a job from its definition and the options of a call.
+"""
 
 from __future__ import annotations
 
 import copy
-import inspect
 import sys
 import types
 import typing
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar, Union, Unpack, overload
+from typing import Any, Generic, TypeVar, Union, Unpack, overload
 
-from .._core.conversions import Duration, queue_name, seconds, whole
+from corvo.v1 import worker_pb2 as pb
+
+from .._core.conversions import Duration, millis, queue_name, seconds
 from .._core.payload import MISSING, Codec
+from .._gen.flow_types import Flow
 from .cron import Cron
-from .flow import Collect
-from .job_options import JobOptions, enqueue_request, flow_of
+from .flow import Collect, merged, merging_mode
+from .job_options import DEFAULT_BACKOFF, OPTION_FIELDS, JobOptions
 from .outcome import Outcome
 from .pattern import Pattern
-
-if TYPE_CHECKING:
-    from corvo.v1.worker_pb2 import EnqueueRequest
-
-    from .._worker.delivery import Job, SyncJob
+from .trace import active_traceparent
 
 In = TypeVar("In")
 Out = TypeVar("Out")
 OnError = Callable[[Exception], Outcome | None]
 """Turns a handler's exception into an outcome, or returns None to fail the attempt as usual."""
-
-
-@dataclass(frozen=True, slots=True)
-class Enqueued:
-    """The result of enqueuing a job.
-
-    Attributes:
-        id: The new job's ID. For a duplicate or a merged request, it is the ID of the existing job.
-        status: Whether the job can run now (`pending`), runs later (`scheduled`), already existed (`duplicate`), or
-            was merged into the latest job of its sequence (`merged`).
-    """
-
-    id: str
-    status: str
-
-    @property
-    def duplicate(self) -> bool:
-        """Whether another job already has the same unique key or idempotency key, so that no job was created."""
-        return self.status == "duplicate"
-
-    @property
-    def merged(self) -> bool:
-        """Whether the payload went into the latest job of its sequence, so that no job was created."""
-        return self.status == "merged"
+_LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
+_NOT_MERGEABLE = ("unique_key", "depends_on", "batch_id", "agent", "scheduled_at", "callback_url", "creator")
+"""The options that a job cannot have if its sequence may merge it into another job."""
+_LATER_OPTIONS = {name for name, (field, _) in OPTION_FIELDS.items() if field in _LATER_FIELDS}
+"""The options that the server can keep for a job that it enqueues later."""
 
 
 @dataclass(frozen=True, slots=True)
 class NewJob:
     """A job that `corvo.add` has prepared for a call that takes a list of jobs."""
 
-    _request: EnqueueRequest
+    _request: pb.EnqueueRequest
 
 
 class JobDefinition(Generic[In, Out]):
@@ -120,138 +102,6 @@ class JobDefinition(Generic[In, Out]):
         return f"<corvo job {self.queue!r}>"
 
 
-class Handles(Protocol):
-    """The decorator that `job` returns. A handler is `async def` or `def`, and takes the payload and optionally the
-    job.
-    """
-
-    # With `Job[In, ...]`, a handler that takes a plain `Job` would turn the payload's type into `Any`.
-    @overload
-    def __call__(self, f: Callable[[In], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
-    @overload
-    def __call__(self, f: Callable[[In, Job[Any, Any]], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
-    @overload
-    def __call__(self, f: Callable[[In], Out | Outcome], /) -> JobDefinition[In, Out]: ...
-    @overload
-    def __call__(self, f: Callable[[In, SyncJob[Any, Any]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
-    @overload
-    def __call__(self, f: Callable[[], Awaitable[Out | Outcome]], /) -> JobDefinition[None, Out]: ...
-    @overload
-    def __call__(self, f: Callable[[], Out | Outcome], /) -> JobDefinition[None, Out]: ...
-
-
-class HandlesItems(Protocol):
-    """The decorator that `job` returns for a job that collects items. The handler takes a list of them."""
-
-    @overload
-    def __call__(self, f: Callable[[list[In]], Awaitable[Out | Outcome]], /) -> JobDefinition[In, Out]: ...
-    @overload
-    def __call__(
-        self, f: Callable[[list[In], Job[Any, Any]], Awaitable[Out | Outcome]], /
-    ) -> JobDefinition[In, Out]: ...
-    @overload
-    def __call__(self, f: Callable[[list[In]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
-    @overload
-    def __call__(self, f: Callable[[list[In], SyncJob[Any, Any]], Out | Outcome], /) -> JobDefinition[In, Out]: ...
-
-
-@overload
-def job(
-    queue: str | Pattern | JobDefinition[Any, Any],
-    *,
-    collect: None = None,
-    on_error: OnError | None = None,
-    handler_timeout: Duration | None = None,
-    weight: int | None = None,
-    process: bool = False,
-    soft_time_limit: Duration | None = None,
-    schedule: Cron | Sequence[Cron] = (),
-    **options: Unpack[JobOptions],
-) -> Handles: ...
-@overload
-def job(
-    queue: str | Pattern | JobDefinition[Any, Any],
-    *,
-    collect: Collect,
-    on_error: OnError | None = None,
-    handler_timeout: Duration | None = None,
-    weight: int | None = None,
-    process: bool = False,
-    soft_time_limit: Duration | None = None,
-    schedule: Cron | Sequence[Cron] = (),
-    **options: Unpack[JobOptions],
-) -> HandlesItems: ...
-def job(
-    queue: str | Pattern | JobDefinition[Any, Any],
-    *,
-    collect: Collect | None = None,
-    on_error: OnError | None = None,
-    handler_timeout: Duration | None = None,
-    weight: int | None = None,
-    process: bool = False,
-    soft_time_limit: Duration | None = None,
-    schedule: Cron | Sequence[Cron] = (),
-    **options: Unpack[JobOptions],
-) -> Handles | HandlesItems:
-    """Turns a function into a job definition that you can enqueue and pass to a `Worker`.
-
-    An `async def` handler runs on the worker's event loop, and a `def` handler runs in a thread. Its return value
-    becomes the job's result, and an exception fails the attempt. It can also return or raise an `Outcome`. The type
-    hints in its signature are used to validate the payload and the result.
-
-    Args:
-        queue: The queue's name (1 to 255 bytes), or a definition from `define_job`, whose types and options then apply.
-            With a `Pattern`, the handler gets the jobs of every matching queue that has no handler of its own in the
-            worker. If several patterns match, the longest applies.
-        collect: Collects the payloads into lists, so that `enqueue` takes one item and the handler gets a list.
-        on_error: Turns the handler's exceptions into outcomes. If it returns None, the worker's `on_error` is asked.
-        handler_timeout: The time limit for one attempt. After it, the handler is cancelled with the reason `TIMEOUT`
-            and the attempt fails. Default: no limit.
-        weight: The queue's share of a worker that has several busy queues, from 1 to 1,000. A queue with weight 3 gets
-            three times as many starts as a queue with the default weight of 1. It does not work with `order="strict"`.
-        process: True runs the handler in the worker's process pool. Use it for code that is CPU-bound, leaks memory or
-            has to be stopped by force.
-        soft_time_limit: Raises `SoftTimeLimitError` in a `def` handler with `process=True` after this time. Make it
-            shorter than `time_limit` and `handler_timeout`. Default: no limit.
-        schedule: Runs the job on a recurring schedule. The worker needs the option `schedule_set` for that.
-        **options: The default options for every job of this kind. See `JobOptions`.
-
-    Raises:
-        TypeError: A type in the handler's signature has no JSON form, or its second parameter is not the job.
-        ValueError: An option is out of range.
-    """
-
-    def handles(handler: Callable[..., Any]) -> JobDefinition[Any, Any]:
-        payload, result, takes = signature_of(handler, sys._getframe(1).f_locals)
-        if isinstance(queue, Pattern) and (options or collect or schedule):
-            raise TypeError(f"the handler for {queue.text!r} enqueues nothing, so set job options where you enqueue")
-        if isinstance(queue, str | Pattern):
-            if collect and (typing.get_origin(payload) or payload) not in (list, Any):
-                raise TypeError(f"job {queue!r} has collect, so its handler must take a list, such as list[Event]")
-            made: JobDefinition[Any, Any] = JobDefinition(queue, payload, result, options, collect)
-        else:
-            if collect and not queue.collect:
-                raise TypeError(f"job {queue.queue!r} has collect, so its producers need it too; pass it to define_job")
-            made = JobDefinition(queue.queue, Any, Any, {**queue.options, **options}, collect or queue.collect)
-            made.payload, made.result = _codec_for_handler(queue.payload, payload), queue.result
-            if queue.result.declared is Any:
-                made.result = Codec(result, "result")
-        made.handler, made.takes = handler, takes
-        made.is_async = inspect.iscoroutinefunction(handler)
-        made.on_error, made.process = on_error, process
-        made.schedules = (schedule,) if isinstance(schedule, Cron) else tuple(schedule)
-        if handler_timeout is not None:
-            made.handler_timeout = seconds("handler_timeout", handler_timeout, 0.001)
-        hard_limits = (made.options.get("time_limit"), handler_timeout)
-        made.soft_time_limit = soft_limit(soft_time_limit, *hard_limits, process=process, is_async=made.is_async)
-        if weight is not None:
-            made.weight = whole("weight", weight, 1, 1_000)
-        made.__doc__, made.__module__ = handler.__doc__, handler.__module__
-        return made
-
-    return typing.cast(Handles, handles)
-
-
 @overload
 def define_job(
     queue: str, *, collect: Collect | None = None, **options: Unpack[JobOptions]
@@ -299,56 +149,109 @@ def soft_limit(limit: Duration | None, *hard: Duration | None, process: bool, is
     return soft
 
 
-def _codec_for_handler(shared: Codec[Any], hint: Any) -> Codec[Any]:
-    """Returns a definition's codec if it gives the handler the type that it expects, and otherwise one that does."""
-    declared = shared.declared
-    if typing.get_origin(declared) is typing.Annotated:
-        declared = typing.get_args(declared)[0]
-    fitting = (Any, declared, *getattr(typing.get_origin(declared) or declared, "__mro__", ()))
-    return shared if hint in fitting else Codec(hint, shared.what)
-
-
-def signature_of(handler: Callable[..., Any], local: dict[str, Any]) -> tuple[Any, Any, int]:
-    """Returns a handler's payload type, result type and number of arguments. `local` resolves its annotations."""
-    kinds = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
-    parameters = inspect.signature(handler).parameters
-    names = [name for name, p in parameters.items() if p.kind in kinds]
-    if len(names) > 2:
-        raise TypeError(
-            f"{handler.__name__} takes {len(names)} arguments, but a handler gets only the payload and the job"
-        )
-    try:
-        hints = typing.get_type_hints(handler, localns=local, include_extras=True)
-    except NameError as error:
-        remedy = "the types in a handler's signature must be available at run time"
-        raise TypeError(f"{handler.__name__}: {error}; {remedy}") from None
-    if len(names) == 2 and not _takes_job(parameters[names[1]], hints.get(names[1], Any)):
-        problem = f"the second parameter of a handler receives the job, but {names[1]} expects another value"
-        remedy = "Move that value into the payload, or annotate the parameter with corvo.Job or corvo.SyncJob."
-        raise TypeError(f"{handler.__name__}: {problem}. {remedy}")
-    payload = hints.get(names[0], Any) if names else Any
-    return payload, without_outcomes(hints.get("return", Any)), len(names)
-
-
-def _takes_job(parameter: inspect.Parameter, hint: Any) -> bool:
-    from .._worker.delivery import Job, SyncJob  # noqa: PLC0415 - that module imports this one
-
-    if hint in (Any, object):
-        return parameter.default is parameter.empty
-    origin = typing.get_origin(hint) or hint
-    if _is_union(hint) or origin is typing.Annotated:
-        return any(_takes_job(parameter, one) for one in typing.get_args(hint))
-    if hasattr(origin, "__value__"):  # It is an alias from a `type` statement.
-        return _takes_job(parameter, origin.__value__)
-    return origin in Job.__mro__ or origin in SyncJob.__mro__ or Protocol in getattr(origin, "__bases__", ())
-
-
 def without_outcomes(declared: Any) -> Any:
     """Returns the result type in a return annotation such as `str | Snooze`."""
-    members = typing.get_args(declared) if _is_union(declared) else (declared,)
+    members = typing.get_args(declared) if is_union(declared) else (declared,)
     kept = tuple(one for one in members if not (isinstance(one, type) and issubclass(one, Outcome)))
     return Union[kept] if kept else Any  # noqa: UP007 - made at run time
 
 
-def _is_union(declared: Any) -> bool:
+def is_union(declared: Any) -> bool:
+    """Whether an annotation is a union, in either of its spellings."""
     return typing.get_origin(declared) in (Union, types.UnionType)
+
+
+def queue_of(job: JobDefinition[Any, Any] | str) -> str:
+    """The queue of a definition, or a queue's name."""
+    if isinstance(job, str):
+        return queue_name(job)
+    if job.pattern:
+        raise ValueError(f"{job.queue!r} is a pattern and not a queue; pass the name of one queue")
+    return job.queue
+
+
+def payload_text(job: JobDefinition[Any, Any] | str, payload: Any) -> str:
+    """Serializes a payload. Raises if the worker would reject it or receive a different value."""
+    if payload is MISSING:
+        return ""
+    if isinstance(job, str):
+        return _ANY_PAYLOAD.checked(payload)
+    return job.payload.checked([payload] if job.collect else payload)
+
+
+_ANY_PAYLOAD: Codec[Any] = Codec(Any, "payload")
+
+
+def flow_of(
+    job: JobDefinition[Any, Any] | str, payload: Any, given: Flow | Callable[[Any], Flow | None] | None
+) -> Flow:
+    """Returns the flow of a job's definition, with the flow of the call merged into it."""
+
+    def computed(source: Any) -> Any:
+        if callable(source) and payload is MISSING:
+            raise ValueError(f"job {queue_of(job)!r} computes its flow from its payload, so give it a payload here")
+        return source(payload) if callable(source) else source
+
+    if isinstance(job, str):
+        return merged([computed(given)])
+    own = merged([computed(job.options.get("flow"))])
+    if job.collect:
+        if own.sequence:
+            raise ValueError(f"job {job.queue!r} has collect, which sets its sequence; remove flow.sequence")
+        own = replace(own, sequence=computed(job.collect.sequence_for))
+    return merged([own, computed(given)])
+
+
+def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOptions:
+    """The options of a definition, for the callback of a batch."""
+    if isinstance(job, str):
+        return pb.JobOptions(retry_backoff=DEFAULT_BACKOFF)
+    if unusable := ", ".join(sorted(job.options.keys() - _LATER_OPTIONS)):
+        remedy = "Use a definition without that option here."
+        raise ValueError(f"job {job.queue!r} has {unusable}, which a callback cannot have. {remedy}")
+    request = enqueue_request(job.queue, MISSING, {**job.options, "flow": flow_of(job, payload, None)})
+    if mode := merging_mode(request.flow):
+        remedy = "Use the mode append or cancel here."
+        raise ValueError(f"job {job.queue!r} has the sequence mode {mode}, which a callback cannot have. {remedy}")
+    return pb.JobOptions(**{field.name: value for field, value in request.ListFields() if field.name in _LATER_FIELDS})
+
+
+def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: JobOptions) -> pb.EnqueueRequest:
+    """The request for a job. Raises `ValueError` or `TypeError`, with the option's name, for what no server accepts."""
+    options: Mapping[str, Any] = given if isinstance(job, str) else {**job.options, **given}
+    unknown = options.keys() - OPTION_FIELDS.keys()
+    if unknown:
+        raise TypeError(f"unknown job option {', '.join(sorted(unknown))}; the options are: {', '.join(OPTION_FIELDS)}")
+    if "delay" in options and "scheduled_at" in options:
+        raise ValueError("a job cannot have both delay and scheduled_at; remove one of them")
+    request = pb.EnqueueRequest(
+        queue=queue_of(job), payload_json=payload_text(job, payload), retry_backoff=DEFAULT_BACKOFF
+    )
+    has_flow = "flow" in options or (not isinstance(job, str) and job.collect)
+    if has_flow:
+        options = {**options, "flow": flow_of(job, payload, given.get("flow"))}
+    if options:
+        fields: dict[str, Any] = {}
+        for name, value in options.items():
+            field, convert = OPTION_FIELDS[name]
+            if value is not None or name == "checkpoint":
+                fields[field] = convert(name, value)
+        # The server would apply its default maximum of 10 minutes even to a longer first delay.
+        if "retry_base_delay" in fields and millis("backoff_base", options["backoff_base"]) > 600_000:
+            fields.setdefault("retry_max_delay", "0s")
+        request.MergeFrom(pb.EnqueueRequest(**fields))
+    if has_flow:
+        _check_merging(request, options)
+    if not request.traceparent and (active := active_traceparent()):
+        request.MergeFrom(pb.EnqueueRequest(traceparent=active))
+    return request
+
+
+def _check_merging(request: pb.EnqueueRequest, options: Mapping[str, Any]) -> None:
+    """Rejects what the sequence modes `replace` and `collect` do not allow."""
+    mode = merging_mode(request.flow)
+    if mode and (names := ", ".join(name for name in _NOT_MERGEABLE if options.get(name))):
+        raise ValueError(f"a job with the sequence mode {mode} cannot have {names}; remove it, or use the mode append")
+    if mode == "collect" and request.payload_json and not request.payload_json.startswith("["):
+        remedy = "pass a list of items, or use a definition with the option collect"
+        raise ValueError(f"payload must be a list for the sequence mode collect; {remedy}")

@@ -8,29 +8,23 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, TypedDict, get_args
+from typing import Any, Generic, TypedDict, get_args
 
 from typing_extensions import TypeVar
 
 from corvo.v1 import worker_pb2 as pb
 
-from .._core.conversions import Duration, items, millis, one_of, queue_name, remaining, seconds, short, timestamp, whole
-from .._core.payload import MISSING, Codec, object_json, optional_json
-from .._gen.types_gen import Backoff, Priority
-from .flow import DAY, Flow, encode_flow, merged, merging_mode
-from .trace import active_traceparent
-
-if TYPE_CHECKING:
-    from .job import JobDefinition
+from .._core.conversions import Duration, items, millis, one_of, remaining, seconds, short, timestamp, whole
+from .._core.payload import object_json, optional_json
+from .._gen.flow_types import Flow
+from .._gen.words_gen import Backoff, Priority
+from .flow import DAY, encode_flow
 
 In = TypeVar("In", default=Any)
 
-_LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
-_NOT_MERGEABLE = ("unique_key", "depends_on", "batch_id", "agent", "scheduled_at", "callback_url", "creator")
-"""The options that a job cannot have if its sequence may merge it into another job."""
 DEFAULT_BACKOFF = "equal_jitter"
 """With jitter, jobs that failed together are not retried together. The server's own default has none."""
 
@@ -125,102 +119,6 @@ class Agent:
     iteration_timeout: Duration | None = None
 
 
-def queue_of(job: JobDefinition[Any, Any] | str) -> str:
-    """The queue of a definition, or a queue's name."""
-    if isinstance(job, str):
-        return queue_name(job)
-    if job.pattern:
-        raise ValueError(f"{job.queue!r} is a pattern and not a queue; pass the name of one queue")
-    return job.queue
-
-
-def payload_text(job: JobDefinition[Any, Any] | str, payload: Any) -> str:
-    """Serializes a payload. Raises if the worker would reject it or receive a different value."""
-    if payload is MISSING:
-        return ""
-    if isinstance(job, str):
-        return _ANY_PAYLOAD.checked(payload)
-    return job.payload.checked([payload] if job.collect else payload)
-
-
-_ANY_PAYLOAD: Codec[Any] = Codec(Any, "payload")
-
-
-def flow_of(
-    job: JobDefinition[Any, Any] | str, payload: Any, given: Flow | Callable[[Any], Flow | None] | None
-) -> Flow:
-    """Returns the flow of a job's definition, with the flow of the call merged into it."""
-
-    def computed(source: Any) -> Any:
-        if callable(source) and payload is MISSING:
-            raise ValueError(f"job {queue_of(job)!r} computes its flow from its payload, so give it a payload here")
-        return source(payload) if callable(source) else source
-
-    if isinstance(job, str):
-        return merged([computed(given)])
-    own = merged([computed(job.options.get("flow"))])
-    if job.collect:
-        if own.sequence:
-            raise ValueError(f"job {job.queue!r} has collect, which sets its sequence; remove flow.sequence")
-        own = replace(own, sequence=computed(job.collect.sequence_for))
-    return merged([own, computed(given)])
-
-
-def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOptions:
-    """The options of a definition, for the callback of a batch."""
-    if isinstance(job, str):
-        return pb.JobOptions(retry_backoff=DEFAULT_BACKOFF)
-    if unusable := ", ".join(sorted(job.options.keys() - _LATER_OPTIONS)):
-        remedy = "Use a definition without that option here."
-        raise ValueError(f"job {job.queue!r} has {unusable}, which a callback cannot have. {remedy}")
-    request = enqueue_request(job.queue, MISSING, {**job.options, "flow": flow_of(job, payload, None)})
-    if mode := merging_mode(request.flow):
-        remedy = "Use the mode append or cancel here."
-        raise ValueError(f"job {job.queue!r} has the sequence mode {mode}, which a callback cannot have. {remedy}")
-    return pb.JobOptions(**{field.name: value for field, value in request.ListFields() if field.name in _LATER_FIELDS})
-
-
-def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: JobOptions) -> pb.EnqueueRequest:
-    """The request for a job. Raises `ValueError` or `TypeError`, with the option's name, for what no server accepts."""
-    options: Mapping[str, Any] = given if isinstance(job, str) else {**job.options, **given}
-    unknown = options.keys() - OPTION_FIELDS.keys()
-    if unknown:
-        raise TypeError(f"unknown job option {', '.join(sorted(unknown))}; the options are: {', '.join(OPTION_FIELDS)}")
-    if "delay" in options and "scheduled_at" in options:
-        raise ValueError("a job cannot have both delay and scheduled_at; remove one of them")
-    request = pb.EnqueueRequest(
-        queue=queue_of(job), payload_json=payload_text(job, payload), retry_backoff=DEFAULT_BACKOFF
-    )
-    has_flow = "flow" in options or (not isinstance(job, str) and job.collect)
-    if has_flow:
-        options = {**options, "flow": flow_of(job, payload, given.get("flow"))}
-    if options:
-        fields: dict[str, Any] = {}
-        for name, value in options.items():
-            field, convert = OPTION_FIELDS[name]
-            if value is not None or name == "checkpoint":
-                fields[field] = convert(name, value)
-        # The server would apply its default maximum of 10 minutes even to a longer first delay.
-        if "retry_base_delay" in fields and millis("backoff_base", options["backoff_base"]) > 600_000:
-            fields.setdefault("retry_max_delay", "0s")
-        request.MergeFrom(pb.EnqueueRequest(**fields))
-    if has_flow:
-        _check_merging(request, options)
-    if not request.traceparent and (active := active_traceparent()):
-        request.MergeFrom(pb.EnqueueRequest(traceparent=active))
-    return request
-
-
-def _check_merging(request: pb.EnqueueRequest, options: Mapping[str, Any]) -> None:
-    """Rejects what the sequence modes `replace` and `collect` do not allow."""
-    mode = merging_mode(request.flow)
-    if mode and (names := ", ".join(name for name in _NOT_MERGEABLE if options.get(name))):
-        raise ValueError(f"a job with the sequence mode {mode} cannot have {names}; remove it, or use the mode append")
-    if mode == "collect" and request.payload_json and not request.payload_json.startswith("["):
-        remedy = "pass a list of items, or use a definition with the option collect"
-        raise ValueError(f"payload must be a list for the sequence mode collect; {remedy}")
-
-
 def _duration(name: str, value: Duration) -> str:
     """Formats a duration as text, because the server treats 0 in the numeric fields as unset."""
     return f"{millis(name, value)}ms"
@@ -287,7 +185,3 @@ OPTION_FIELDS: dict[str, tuple[str, Callable[[str, Any], Any]]] = {
     "idempotency_key": ("idempotency_key", _key),
 }
 """For each of `EnqueueOptions`, its field in the request, and a function that checks and converts its value."""
-
-
-_LATER_OPTIONS = {name for name, (field, _) in OPTION_FIELDS.items() if field in _LATER_FIELDS}
-"""The options that the server can keep for a job that it enqueues later."""

@@ -10,6 +10,7 @@ from corvo.v1 import worker_pb2 as pb
 
 from .._core.errors import PayloadTooLargeError
 from .._gen.types_gen import Artifact
+from .._transport.wire import MESSAGE_BYTES_MAX
 from .outcome import Usage
 
 
@@ -43,8 +44,6 @@ def decode_usage(report: pb.UsageReport) -> Usage:
     return Usage(**{field.name: getattr(report, field.name) for field in fields(Usage)})
 
 
-MESSAGE_BYTES_MAX = 16 * 1024 * 1024
-"""The largest message that the server reads."""
 JOB_BYTES_MAX = MESSAGE_BYTES_MAX - 512 * 1024
 """For the jobs of a message. The rest is left for the request ID, and for a batch's callback or its ID on each job."""
 JOBS_MAX = 10_000

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import sys
 from contextlib import AbstractContextManager, nullcontext
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-if TYPE_CHECKING:
-    from .fetched_job import FetchedJob
+from .fetched_job import FetchedJob
 
 
 def _api() -> Any:

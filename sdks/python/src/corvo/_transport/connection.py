@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import time
-import uuid
 from collections.abc import AsyncGenerator, Callable, Iterator
 from dataclasses import dataclass, field
-from typing import Any, TypeVar
 
 from google.protobuf.message import Message
 
@@ -18,6 +16,7 @@ from corvo.v1.worker_pb2 import (
     LifecycleStreamResponse,
 )
 
+from .._core.calls import Response, fill
 from .._core.errors import CorvoError, error_of, is_temporary, unavailable
 from .._core.retry import Backoff
 from .._core.threads import PerLoop
@@ -28,8 +27,6 @@ from .wire import Awaiting, Wire
 
 SDK_NAME = "corvo-python"
 SDK_VERSION = "0.5.0"
-
-Response = TypeVar("Response", bound=Message)
 
 
 class ServerCheck:
@@ -191,28 +188,3 @@ def _not_checkable(path: str) -> CorvoError:
         reason="UNSUPPORTED",
         code="unimplemented",
     )
-
-
-def fill(message: Message, **fields: object) -> None:
-    """Sets fields of a message."""
-    for name, value in fields.items():
-        setattr(message, name, value)
-
-
-class Calls:
-    """The base class for each group of the client's methods."""
-
-    def __init__(self, connection: Connection) -> None:
-        self._connection = connection
-
-    async def _change(self, request: Message, response: type[Response], request_id: str | None) -> Response:
-        """Sends a request that changes something, with a request ID so that it takes effect only once."""
-        fill(request, request_id=request_id or uuid.uuid4().hex)
-        return await self._connection.call(request, response)
-
-
-class SyncCalls:
-    """The base class for each synchronous group of methods. It wraps an asynchronous group whose transport blocks."""
-
-    def __init__(self, calls: Any) -> None:
-        self._calls = calls

@@ -22,12 +22,13 @@ from corvo.v1.worker_pb2 import LifecycleStreamRequest, LifecycleStreamResponse,
 
 from .._core.errors import CorvoError, closed_error, error_of, frame_error, unavailable
 from .._core.threads import PerLoop
-from .._jobs.requests import MESSAGE_BYTES_MAX
 from .endpoint import envelope
 from .http1 import Body, Metadata
 from .servers import Servers
 from .sockets import LoopWaiter, Socket, Waiter, WaitPolicy
 
+MESSAGE_BYTES_MAX = 16 * 1024 * 1024
+"""The largest message that the server reads."""
 Response = TypeVar("Response", bound=Message)
 _WORKER_SERVICE = "/corvo.v1.WorkerService/"
 _IDLE_TIMEOUT_S = 12.0

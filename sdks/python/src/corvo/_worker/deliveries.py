@@ -240,7 +240,9 @@ class Deliveries:
             definition = definition._variant(message.payload_json)
         lease_state = LeaseState()
         context = StepContext(self._steps, message, lease_state)
-        job: Job[Any, Any] = Job(context, definition.payload.decode, self._connection, self._handling.state)
+        job: Job[Any, Any] = Job(
+            context, lease_state, definition.payload.decode, self._connection, self._handling.state
+        )
         delivery = _Delivery(job, definition, lease_state, time.monotonic())
         lease_state.lose = partial(post, self._loop, self._lost, delivery)
         return delivery

@@ -63,6 +63,10 @@ class LeaseState:
         """Whether the worker still wants the lease."""
         return self.cancelled in (None, "SHUTDOWN") and not self.acknowledged
 
+    def watch_cursor(self, listener: Callable[[str], None]) -> None:
+        """Replaces `on_cursor`."""
+        self.on_cursor = listener
+
     def lost_error(self) -> JobCancelledError:
         """Returns the error that says why the lease is lost."""
         error = JobCancelledError("LEASE_LOST")
@@ -82,11 +86,13 @@ class _Held(FetchedJob[In], Generic[In, State]):
 
     __slots__ = ("__weakref__", "_context", "_lease_state", "connection", "state")
 
-    def __init__(self, context: StepContext, read: Callable[[str], In], connection: Connection, state: State) -> None:
+    def __init__(
+        self, context: StepContext, lease: LeaseState, read: Callable[[str], In], connection: Connection, state: State
+    ) -> None:
         super().__init__(context.job, read)
         self.state = state
         self.connection = connection
-        self._lease_state = context.lease
+        self._lease_state = lease
         self._context = context
 
     @property
@@ -305,4 +311,4 @@ class Job(_Held[In, State], Steps):
     def for_thread(self) -> SyncJob[In, State]:
         """Returns this job with blocking methods. Only the SDK calls it."""
         blocking = replace(self.connection, wire=self.connection.wire.blocking())
-        return SyncJob(self._context, self._read, blocking, self.state)
+        return SyncJob(self._context, self._lease_state, self._read, blocking, self.state)

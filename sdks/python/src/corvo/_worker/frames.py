@@ -19,10 +19,11 @@ from typing import Protocol
 from corvo.v1 import worker_pb2 as pb
 
 from .._client.work_calls import Heartbeat, WorkCalls
+from .._core.calls import fill
 from .._core.errors import CorvoError, final, frame_error
 from .._core.threads import Threads, post, run
 from .._jobs.requests import new_request_id
-from .._transport.connection import Connection, fill
+from .._transport.connection import Connection
 from .._transport.servers import Servers
 from .._transport.wire import Cancellable
 from .queue_order import QueueOrder

@@ -17,14 +17,20 @@ from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 from django.utils import timezone
 
-from .. import outbox
-from .._client.finished import FINAL
-from .._client.sync_client import SyncClient, connect_sync
-from .._core.conversions import queue_name
-from .._core.errors import InvalidRequestError, NotFoundError
-from .._gen.types_gen import JobError, JobInfo, Priority
-from .._jobs.job import define_job, soft_limit
-from .._jobs.job_options import JobOptions
+from corvo import (
+    EnqueueOptions,
+    InvalidRequestError,
+    JobError,
+    JobInfo,
+    NotFoundError,
+    Priority,
+    SyncClient,
+    connect_sync,
+    define_job,
+    outbox,
+)
+
+from .._jobs.job import soft_limit
 from . import framework
 from .task_options import options_of
 
@@ -98,7 +104,9 @@ class Backend(BaseTaskBackend):
         signals.task_enqueued.send(type(self), task_result=result)
         return result
 
-    def _job_for(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[dict[str, Any], JobOptions]:
+    def _job_for(
+        self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]
+    ) -> tuple[dict[str, Any], EnqueueOptions]:
         self.validate_task(task)
         _find_task(task.module_path)  # fails here, rather than in the worker
         payload = {
@@ -115,7 +123,7 @@ class Backend(BaseTaskBackend):
         if task.run_after:
             aware = task.run_after if timezone.is_aware(task.run_after) else timezone.make_aware(task.run_after)
             options["scheduled_at"], payload["run_after"] = aware, aware.isoformat()
-        return payload, cast(JobOptions, options)
+        return payload, cast(EnqueueOptions, options)
 
     def get_result(self, result_id: str) -> Any:
         """Reads a task's state from Corvo. Raises `TaskResultDoesNotExist` if the ID is not that of a task."""
@@ -126,7 +134,7 @@ class Backend(BaseTaskBackend):
             raise exceptions.TaskResultDoesNotExist(result_id) from error
         add_history(result, job)
         update(result, status=_STATUSES.get(job.state, Status.READY), _return_value=job.result)
-        if job.state in FINAL:
+        if _STATUSES.get(job.state) in (Status.SUCCESSFUL, Status.FAILED):
             update(result, finished_at=_local(job.completed_at or job.cancelled_at or job.failed_at))
         if result.status == Status.FAILED and not result.errors:
             result.errors.append(base.TaskError(exception_class_path=_OTHER_FAILURE, traceback=f"job is {job.state}"))
@@ -208,7 +216,7 @@ class Backend(BaseTaskBackend):
             return
         for queue in self.queues:
             try:
-                queue_name(queue)
+                define_job(queue)
             except ValueError as error:
                 yield f"QUEUES is invalid: {error}"
 

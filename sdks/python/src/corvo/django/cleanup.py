@@ -17,8 +17,7 @@ from django.apps import apps
 from django.core.cache import close_caches
 from django.db import close_old_connections, connections, reset_queries
 
-from .._worker.attempt import AroundJob
-from .._worker.delivery import Job, SyncJob
+from corvo import AroundJob, Job, SyncJob
 
 
 class DatabaseCleanup:

@@ -14,11 +14,23 @@ from typing import Any
 from django.conf import settings
 from django.utils import timezone
 
+from corvo import (
+    Cancel,
+    CorvoError,
+    Discard,
+    JobCancelledError,
+    JobDefinition,
+    Outcome,
+    Release,
+    Retry,
+    Snooze,
+    SyncJob,
+    job,
+)
+
 from .._core.conversions import Duration
-from .._core.errors import CorvoError, JobCancelledError
-from .._jobs.job import JobDefinition, OnError, job
-from .._jobs.outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend, text_of
-from .._worker.delivery import SyncJob
+from .._jobs.job import OnError
+from .._jobs.outcome import Failed, Suspend, text_of
 from . import framework
 from .backend import Backend, InvalidTask, Status, _find_task, add_history, base, signals, update
 from .cleanup import _close_all

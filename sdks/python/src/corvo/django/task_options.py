@@ -7,10 +7,10 @@ from collections.abc import Callable, Mapping, Sequence
 from contextvars import ContextVar
 from typing import Any, TypeVar
 
+from corvo import Flow, SyncJob, define_job
+
 from .._core.conversions import Duration
-from .._jobs.flow import Flow
-from .._jobs.job import define_job, soft_limit
-from .._worker.delivery import SyncJob
+from .._jobs.job import soft_limit
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 

@@ -188,7 +188,7 @@ class _Child:
         host.on_interrupt = lambda _, grace: host.loop.call_later(grace, give_up)
         self._context = context = StepContext(host, FetchBatchJob.FromString(assignment.job), self._lease)
         context.worker_span = assignment.traceparent
-        job: Job[Any, Any] = Job(context, definition.payload.decode, host.connection, self._state)
+        job: Job[Any, Any] = Job(context, self._lease, definition.payload.decode, host.connection, self._state)
         execute = partial(call_handler, around=self._around)
         with closing(host):
             try:

@@ -16,15 +16,15 @@ from typing_extensions import TypeVar
 
 from corvo.v1 import step_pb2 as pb
 
+from .._core.calls import fill
 from .._core.conversions import Duration, items, millis, seconds, short, timestamp, whole
 from .._core.errors import Interrupted, JobCancelled, StepFailed
 from .._core.payload import MISSING, Codec, parsed
 from .._core.threads import post
 from .._jobs.failures import apply_on_error, described
-from .._jobs.job import JobDefinition
-from .._jobs.job_options import JobOptions, enqueue_request
+from .._jobs.job import JobDefinition, enqueue_request
+from .._jobs.job_options import JobOptions
 from .._jobs.outcome import Discard, Outcome, RolledBack
-from .._transport.connection import fill
 from .branches import Caller
 from .closures import Closure
 from .context import StepContext

@@ -12,20 +12,20 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from corvo.v1.output_pb2 import OUTPUT_KIND_LOG, OutputEntry
 from corvo.v1.worker_pb2 import FetchBatchJob
 
+from .._core.calls import fill
 from .._core.errors import Interrupted
 from .._core.threads import post, running_loop
 from .._jobs.failures import apply_on_error, has_signalled_subprocess
 from .._jobs.job import OnError
 from .._jobs.outcome import Failed, Outcome, Retry, Suspend
-from .._transport.connection import fill
 from .branches import Branches
 from .closures import Closures
 from .execution import Execution
 from .host import StepHost
+from .lease import StepLease
 from .rollback import Rollback
 
 if TYPE_CHECKING:
-    from .._worker.delivery import LeaseState
     from .step_run import StepRun
 
 T = TypeVar("T")
@@ -64,7 +64,7 @@ class StepContext:
     branches: Branches | None = None
     closures: Closures | None = None
 
-    def __init__(self, host: StepHost, job: FetchBatchJob, lease: LeaseState) -> None:
+    def __init__(self, host: StepHost, job: FetchBatchJob, lease: StepLease) -> None:
         self.host, self.job, self.lease = host, job, lease
 
     def start(self) -> Execution:

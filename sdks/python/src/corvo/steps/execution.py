@@ -18,22 +18,23 @@ from typing import TYPE_CHECKING, Literal, NoReturn
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob, UsageReport
 
+from .._client.step_records import Records
+from .._core.calls import fill
 from .._core.errors import CorvoError, Interrupted, JobCancelledError
 from .._core.threads import post
 from .._jobs.failures import described
 from .._jobs.outcome import Continue, Discard, Done, Failed, Hold, Outcome, Release, Retry, Snooze, Suspend
-from .._transport.connection import fill
 from .branches import Branches, Caller, Obstacle
 from .host import Rejection, StepHost
 from .journal import Journal
+from .lease import StepLease
 from .output import Output
-from .records import Records, failure_among, is_finished, is_withdrawn
+from .records import failure_among, is_finished, is_withdrawn
 from .replay import CHANGED_LIST, UNDECIDED_PATCH, Replay, change_in, match_children
 from .rollback import ROLLBACK, Rollback, Undo
 from .scheduler import BRANCH_WAIT_MAX_S, Misfit, Scheduler
 
 if TYPE_CHECKING:
-    from .._worker.delivery import LeaseState
     from .step_run import StepRun
 
 _WATCH_S = 3.0
@@ -86,7 +87,7 @@ class Execution:
         self,
         host: StepHost,
         job: FetchBatchJob,
-        lease: LeaseState,
+        lease: StepLease,
         branches: Branches,
         cancel_handler: Callable[[], None],
         output: Output | None = None,
@@ -129,7 +130,7 @@ class Execution:
         self._interruption: asyncio.Handle | None = None
         self._interrupted_at = 0.0
         self._unwound: set[Caller] = set()
-        lease.on_cursor = partial(post, self.loop, self.refresh)
+        lease.watch_cursor(partial(post, self.loop, self.refresh))
 
     async def load(self) -> None:
         """Reads the job's records. It is called before the handler, so that no step call has to wait for them."""
@@ -779,7 +780,7 @@ class Execution:
     def close(self) -> None:
         """Stops whatever is left of the execution, even if `finish` was cancelled."""
         self._is_finishing = self._is_aborted = True
-        self._lease.on_cursor = lambda _: None
+        self._lease.watch_cursor(lambda _: None)
         self._journal.close()
         self._cancel_functions()
         self._review()

@@ -10,11 +10,11 @@ from typing import Any
 from corvo.v1 import output_pb2, step_pb2 as pb
 from corvo.v1.worker_pb2 import EnqueueRequest, FetchBatchJob, FrameError, UsageReport
 
+from .._core.calls import fill
 from .._core.payload import Codec, parsed
 from .._jobs.failures import described
 from .._jobs.outcome import Cancel, Continue, Discard, Done, Failed, Outcome, Retry, RolledBack, Suspend
 from .._jobs.requests import PAYLOAD_BYTES_DEFAULT
-from .._transport.connection import fill
 from .records import is_finished
 from .results import Approval
 from .rollback import ROLLBACK

@@ -16,12 +16,12 @@ from typing import Protocol
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob
 
+from .._client.step_records import Records
 from .._core.errors import CorvoError, is_temporary
 from .._core.retry import Backoff
 from .batcher import take_batch
 from .host import Rejection, StepHost
 from .output import Output
-from .records import Records
 
 
 class Listener(Protocol):

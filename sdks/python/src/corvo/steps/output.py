@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import logging
 import threading
 from collections import deque
 from collections.abc import Iterable, Mapping
@@ -14,16 +15,16 @@ from typing import Any, Literal
 from corvo.v1 import output_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob
 
+from .._core.calls import fill
 from .._core.errors import CorvoError, frame_error, is_lease_lost
 from .._core.payload import json_text
 from .._core.threads import post
 from .._jobs.outcome import text_of
-from .._transport.connection import fill
-from .._worker.worker_options import log
 from .batcher import take_batch
 from .host import StepHost
 from .position import Position
 
+log = logging.getLogger("corvo")
 LogLevel = Literal["debug", "info", "warn", "error"]
 _ENTRY_BYTES_MAX = 64 * 1024
 _TEXT_CHARACTERS_MAX = _ENTRY_BYTES_MAX // 4

@@ -9,7 +9,7 @@ import hashlib
 
 from corvo.v1 import output_pb2 as pb
 
-from .._transport.connection import fill
+from .._core.calls import fill
 
 
 class Position:

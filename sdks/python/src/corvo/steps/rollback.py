@@ -10,9 +10,9 @@ from typing import Any
 
 from corvo.v1 import step_pb2 as pb
 
+from .._client.step_records import Records
 from .._core.payload import Codec
 from .closures import Closure
-from .records import Records
 
 ROLLBACK = "~rollback"
 UNDO_SUFFIX = "~undo"

@@ -15,12 +15,12 @@ from typing_extensions import TypeVar
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.output_pb2 import OUTPUT_KIND_TEXT, OutputEntry
 
+from .._core.calls import fill
 from .._core.errors import CorvoError, Interrupted, JobCancelledError
 from .._core.threads import post
 from .._jobs.failures import described, outcome_in
 from .._jobs.outcome import Discard, Failed, Outcome, Retry, Usage
 from .._jobs.requests import usage_report
-from .._transport.connection import fill
 from .branches import current_branches
 from .context import StepContext, current_step
 from .output import data_entry, text_entries

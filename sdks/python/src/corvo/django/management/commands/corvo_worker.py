@@ -15,8 +15,7 @@ from django.conf import settings
 from django.core.management.base import BaseCommand, CommandError
 from django.utils.module_loading import module_has_submodule
 
-from corvo import command
-from corvo._jobs.fetched_job import FetchedJob
+from corvo import FetchedJob, command
 from corvo._worker.command_log import queue_and_id
 from corvo.django import framework
 from corvo.django.cleanup import DatabaseCleanup

@@ -1,0 +1,52 @@
+"""A copy of a job's step records, which the client reads page by page and a worker also keeps up to date."""
+
+from __future__ import annotations
+
+from corvo.v1 import step_pb2 as pb
+
+from .._transport.connection import Connection
+
+_OVERHEAD_BYTES = 256
+"""Roughly what Python needs for a record or a job beyond the serialized data."""
+
+
+class Records:
+    """The records of one job as of `cursor`.
+
+    They are kept serialized, because a message would keep its whole response in memory, including other jobs' results.
+    """
+
+    def __init__(self) -> None:
+        self.by_name: dict[str, bytes] = {}
+        self.generations: dict[str, int] = {}
+        """The generations of the steps' keys, for the steps whose generation is not 0."""
+        self.key_prefix = ""
+        """What the steps' keys start with if the job was imported, and otherwise an empty string."""
+        self.cursor = ""
+        self.version = 0
+        self.linger_ms = 0
+        self.is_cancelling = False
+        self.size = _OVERHEAD_BYTES
+
+    def get(self, name: str) -> pb.StepRecord:
+        """Returns a step's record, or an empty message if the step has none."""
+        return pb.StepRecord.FromString(self.by_name.get(name, b""))
+
+    def apply(self, changes: pb.StepUpdateResult | pb.ListStepsResponse) -> None:
+        """Takes over the records that have changed since `cursor`."""
+        for record in changes.steps:
+            data, earlier = record.SerializeToString(), self.by_name.get(record.name)
+            self.size += len(data) + (_OVERHEAD_BYTES if earlier is None else -len(earlier))
+            self.by_name[record.name] = data
+        self.cursor, self.version = changes.cursor, changes.version
+
+    async def read_page(self, connection: Connection, job_id: str) -> pb.ListStepsResponse:
+        """Reads and applies the next changes. Call it again while the response has `has_more`."""
+        page = await connection.call(pb.ListStepsRequest(job_id=job_id, cursor=self.cursor), pb.ListStepsResponse)
+        if page.restarted:
+            self.by_name, self.generations, self.key_prefix, self.size = {}, {}, "", _OVERHEAD_BYTES
+        self.key_prefix = page.key_prefix or self.key_prefix
+        self.generations.update(page.generations)
+        self.size += _OVERHEAD_BYTES * len(page.generations)
+        self.apply(page)
+        return page
