@@ -1,10 +1,23 @@
-// npm run lint: checks TypeScript, its imports, unused code and the protos, including compatibility with v0.3 clients.
+// npm run lint: checks TypeScript, the imports of TypeScript and Python, unused code and the protos, including
+// compatibility with v0.3 clients.
+import { join } from "node:path";
+import * as python from "../sdks/python/environment.mjs";
 import { ensureBuilt, main, run, runTsc, step } from "./lib.mjs";
 import { lintImports } from "./lint-imports.mjs";
+import { requirePython } from "./toolchain.mjs";
+
+/** Checks the contracts in sdks/python/pyproject.toml. */
+async function lintPythonImports() {
+  requirePython("npm run lint");
+  await python.prepareRuntime();
+  const options = { cwd: python.here, env: python.environment() };
+  await run(join(python.folder, "bin", "lint-imports"), ["--no-cache", "--no-logo"], options);
+}
 
 export async function lint() {
   await step("types of the tests", () => runTsc("-p", "tsconfig.tests.json"));
   await step("layers and import cycles", lintImports);
+  await step("layers and import cycles in Python", lintPythonImports);
   await step("unused files, exports and dependencies", () => run("knip", ["--no-progress"]));
   await step("lint protos, check compatibility", () => run(process.execPath, ["tools/lint-proto.mjs"]));
   // Biome comes last because it can use every core, so none is idle while `npm test` waits for this last step.

@@ -43,8 +43,18 @@ async function once(name, install) {
   writeFileSync(stamp, wanted);
 }
 
-/** Installs only the SDK's own dependencies, which is all that the smoke tests need. Returns the path of Python. */
-export async function prepareRuntime() {
+let runtime;
+
+/**
+ * Installs only the SDK's own dependencies and the linter of its imports, which is all that `npm test` needs. Returns
+ * the path of Python. The linter and the tests call this at the same time, so they share one installation.
+ */
+export function prepareRuntime() {
+  runtime ??= installRuntime();
+  return runtime;
+}
+
+async function installRuntime() {
   await once("dependencies", async () => {
     rmSync(folder, { recursive: true, force: true });
     await exec("python3", ["-m", "venv", folder]).catch((cause) => {
@@ -52,7 +62,7 @@ export async function prepareRuntime() {
         cause,
       });
     });
-    await pip("install", "--no-compile", ...dependencies);
+    await pip("install", "--no-compile", ...dependencies, "import-linter");
   });
   return python;
 }
