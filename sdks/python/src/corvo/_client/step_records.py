@@ -20,8 +20,6 @@ class Records:
         self.by_name: dict[str, bytes] = {}
         self.generations: dict[str, int] = {}
         """The generations of the steps' keys, for the steps whose generation is not 0."""
-        self.key_prefix = ""
-        """What the steps' keys start with if the job was imported, and otherwise an empty string."""
         self.cursor = ""
         self.version = 0
         self.linger_ms = 0
@@ -44,8 +42,7 @@ class Records:
         """Reads and applies the next changes. Call it again while the response has `has_more`."""
         page = await connection.call(pb.ListStepsRequest(job_id=job_id, cursor=self.cursor), pb.ListStepsResponse)
         if page.restarted:
-            self.by_name, self.generations, self.key_prefix, self.size = {}, {}, "", _OVERHEAD_BYTES
-        self.key_prefix = page.key_prefix or self.key_prefix
+            self.by_name, self.generations, self.size = {}, {}, _OVERHEAD_BYTES
         self.generations.update(page.generations)
         self.size += _OVERHEAD_BYTES * len(page.generations)
         self.apply(page)

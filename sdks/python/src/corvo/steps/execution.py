@@ -154,7 +154,7 @@ class Execution:
     def key_of(self, name: str) -> str:
         """Returns the idempotency key of a step."""
         records = self._journal.records
-        prefix = records.key_prefix or f"{self._job.job_id}/{self._job.agent.iteration or 1}"
+        prefix = f"{self._job.job_id}/{self._job.agent.iteration or 1}"
         generation = records.generations.get(name, 0)
         return f"{prefix}.{generation}/{name}" if generation else f"{prefix}/{name}"
 
