@@ -10,11 +10,11 @@ from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.message import Message
 
 import corvo
-from corvo.acks import ack_item
-from corvo.connection import Connection
-from corvo.job_options import OPTION_FIELDS
+from corvo._gen.words_gen import Priority
+from corvo._jobs.job_options import OPTION_FIELDS
+from corvo._transport.connection import Connection
+from corvo._worker.acks import ack_item
 from corvo.options.v1 import options_pb2
-from corvo.types_gen import Priority
 from corvo.v1 import worker_pb2 as pb
 
 NOT_OFFERED = {
@@ -22,6 +22,7 @@ NOT_OFFERED = {
     "expire_after": "the same as expire_after_ms",
     "retry_base_delay_ms": "the same as retry_base_delay",
     "retry_max_delay_ms": "the same as retry_max_delay",
+    "chain": "durable steps replace chains",
     "chain_id": "an older form of chain",
     "chain_step": "an older form of chain",
     "chain_config_json": "an older form of chain",
@@ -62,7 +63,7 @@ class Collecting:
 
     async def unary(self, path: str, request: Message, response: Any, *_: object) -> Any:
         if type(request) is pb.GetServerInfoRequest:
-            return response(features=["flow", "time_limit"])
+            return response(features=["flow"])
         self.note(request)
         return response()
 
@@ -82,11 +83,10 @@ async def test_every_field_of_the_requests_for_jobs_can_be_set() -> None:
     wire: Any = Collecting()
     client = corvo.Client(Connection(wire))
     later, files = corvo.define_job("later", **LATER), [corvo.Artifact("a", "b")]
-    step = corvo.ChainStep(later, {})
-    await client.enqueue(later, 1, chain=corvo.Chain([step], step, step), unique_key="k", unique_period=1, checkpoint=1)
+    await client.enqueue(later, 1, unique_key="k", unique_period=1, checkpoint=1)
     await client.enqueue("q", 1, scheduled_at=datetime.now(UTC), parent_id="p", batch_id="b", traceparent="t")
     await client.enqueue("q", 1, depends_on=["j"], ignore_missing_dependencies=True, idempotency_key="k")
-    await client.enqueue("q", 1, callback_url="u", ending=corvo.Ending("dead", 1, "e", 1))
+    await client.enqueue("q", 1, callback_url="u")
     for sequence in (corvo.Sequence("k", "replace", max_delay=1), corvo.Sequence("k", "collect", size=2)):
         await client.enqueue("q", [1], flow=corvo.Flow(sequence=sequence))
     await client.enqueue_batch([corvo.add("q", 1)], corvo.Callback(later, 1))

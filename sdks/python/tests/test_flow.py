@@ -18,7 +18,7 @@ from watching import Events, until
 
 import corvo
 from corvo import Collect, Flow, Sequence, Use
-from corvo.queue_order import QueueOrder
+from corvo._worker.queue_order import QueueOrder
 from corvo.testing import recorder, work
 from corvo.v1 import worker_pb2 as pb
 
@@ -82,12 +82,13 @@ def test_an_invalid_option_fails_in_a_call_and_in_a_definition(options: Any, mes
 def test_options_that_do_not_fit_together() -> None:
     def one(doc: Doc) -> None: ...
 
+    def with_callback(job: Any) -> None:
+        recorder().sync.enqueue_batch([], corvo.Callback(job))
+
     for message, make in {
         "payload must be a list": lambda: corvo.add("q", {}, flow=Flow(sequence=Sequence("k", "collect", size=2))),
-        "mode replace, which a chain step": lambda: corvo.add(
-            "q", 1, chain=corvo.Chain([corvo.ChainStep(corvo.define_job("r", flow=REPLACE))])
-        ),
-        "so give it a payload": lambda: corvo.add("q", 1, chain=corvo.Chain([corvo.ChainStep(summarize)])),
+        "mode replace, which a callback": lambda: with_callback(corvo.define_job("r", flow=REPLACE)),
+        "so give it a payload": lambda: with_callback(summarize),
         "remove flow.sequence": lambda: corvo.define_job("q", collect=Collect("k", 2), flow=REPLACE),
         "from 2 to 1000, not 1": lambda: corvo.define_job("q", collect=Collect(str, 1)),
         "must take a list": lambda: corvo.job("q", collect=Collect("k", 2))(one),
@@ -139,52 +140,6 @@ async def test_the_server_accepts_a_row_of_the_outbox(client: corvo.Client, serv
         job = await client.job(json.load(response)["job_id"])
     assert (job.flow, job.time_limit, job.payload) == (flow, 5, {"mode": "KEPT"})
     assert corvo.jsonable(job)["flow"]["limits"] == {queue: {"key": "k", "cost": 2}}
-
-
-async def test_no_call_sends_an_option_that_the_server_would_ignore() -> None:
-    methods: list[str] = []
-    features: list[str] = []
-
-    def answer(method: str, request: Any) -> Any:
-        methods.append(method)
-        if method == "StreamLifecycle":
-            ids = ["j"] * len(request.enqueues)
-            return pb.LifecycleStreamResponse(
-                enqueued_job_ids=ids, enqueue_outcomes=[pb.ENQUEUE_OUTCOME_PENDING for _ in ids]
-            )
-        return (
-            pb.GetServerInfoResponse(features=features) if method == "GetServerInfo" else pb.EnqueueResponse(job_id="j")
-        )
-
-    doc, limited = Doc("acme"), corvo.define_job("q", time_limit=1)
-    with FakeServer(answer) as url, corvo.connect_sync(url) as sync:
-        for field, call in [
-            ("flow", lambda: sync.enqueue(summarize, doc)),
-            (
-                "flow",
-                lambda: sync.enqueue(
-                    "q", 1, chain=corvo.Chain([corvo.ChainStep("r")], on_exit=corvo.ChainStep(summarize, doc))
-                ),
-            ),
-            ("flow", lambda: sync.enqueue_batch([corvo.add("q", 1)], corvo.Callback(summarize, doc))),
-            ("time_limit_ms", lambda: sync.enqueue_many([corvo.add("q", 1), corvo.add(limited, 1)])),
-            ("time_limit_ms", lambda: sync.batches.create(corvo.Callback(limited))),
-            ("time_limit_ms", lambda: sync.schedules.put("s", "@daily", limited, 1)),
-            ("time_limit_ms", lambda: sync.commit("j", add=[corvo.add(limited, 1)])),
-        ]:
-            with pytest.raises(corvo.CorvoError, match="upgrade the server") as raised:
-                call()
-            assert (raised.value.reason, raised.value.field) == ("UNSUPPORTED", field)
-        assert set(methods) == {"GetServerInfo"}
-
-        async with corvo.connect(url) as client:
-            scheduled = corvo.job(limited, schedule=corvo.Cron("@daily"))(lambda: None)
-            with pytest.raises(corvo.CorvoError, match="does not support the option time_limit"):
-                await corvo.Worker(client, [scheduled], schedule_set="app", shutdown_signals=False).run()
-            methods.clear()
-            features.append("flow")
-            await asyncio.gather(*(client.with_options(tries=2).enqueue(summarize, doc) for _ in range(20)))
-        assert methods.count("GetServerInfo") == 1
 
 
 @pytest.mark.parametrize(

@@ -2,8 +2,8 @@
 
 """The types of the calls that search jobs and manage queues, limits, access and the server."""
 
-from .admin_calls import CallerIdentity
-from .types_gen import (
+from ._client.admin_calls import CallerIdentity
+from ._gen.types_gen import (
     ArchiveStatus,
     AuditEntry,
     AuditMetadata,
@@ -12,7 +12,6 @@ from .types_gen import (
     BatchInfo,
     BillingRow,
     BudgetInfo,
-    BulkAction,
     BulkGroup,
     BulkItemOutcome,
     BulkPreview,
@@ -48,13 +47,11 @@ from .types_gen import (
     LimitHolder,
     LimitInfo,
     LimitKeyInfo,
-    LimitKeyState,
     LimitKeys,
     LimitOverride,
     NamespaceInfo,
     NewKey,
     NodeInfo,
-    OnExceed,
     Permission,
     PolicyInfo,
     PreviewRetryResult,
@@ -84,14 +81,19 @@ from .types_gen import (
     UsageGroup,
     UsageSummary,
     UsageTotals,
-    WaitCode,
-    WaitKind,
     WaitReason,
     WaitingStep,
     WaitingSteps,
     WebhookDelivery,
     WebhookInfo,
     WorkerInfo,
+)
+from ._gen.words_gen import (
+    BulkAction,
+    LimitKeyState,
+    OnExceed,
+    WaitCode,
+    WaitKind,
 )
 
 __all__ = [

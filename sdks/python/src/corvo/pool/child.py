@@ -23,25 +23,24 @@ from google.protobuf.message import Message
 
 from corvo.v1.worker_pb2 import FetchBatchJob
 
-from ..attempt import Next, attempt, call_handler
-from ..connection import Connection
-from ..delivery import Job, LeaseState
-from ..errors import CorvoError, Interrupted, JobCancelledError
-from ..exits import contain_exits
-from ..failures import described
-from ..features import Features
-from ..http1 import Metadata
-from ..job import JobDefinition
-from ..outcome import Continue, Discard, Done, Failed, Hold, Outcome
-from ..payload import MISSING, optional_json, parsed
-from ..signals import accept_signals, handling
+from .._core.errors import CorvoError, Interrupted, JobCancelledError
+from .._core.payload import MISSING, optional_json, parsed
+from .._core.threads import post, run, running_loop
+from .._jobs.failures import described
+from .._jobs.job import JobDefinition
+from .._jobs.outcome import Continue, Discard, Done, Failed, Hold, Outcome
+from .._transport.connection import Connection, ServerCheck
+from .._transport.http1 import Metadata
+from .._transport.wire import Wire
+from .._worker.attempt import Next, attempt, call_handler
+from .._worker.delivery import Job, LeaseState
+from .._worker.exits import contain_exits
+from .._worker.signals import accept_signals, handling
+from .._worker.supervisor import resident_bytes
+from .._worker.worker_options import log
 from ..steps.context import StepContext
 from ..steps.host import StepHost
 from ..steps.records import RecordCache
-from ..supervisor import resident_bytes
-from ..threads import post, run, running_loop
-from ..wire import Wire
-from ..worker_options import log
 from .groups import kill_own_group, lead_group
 from .interrupts import Interrupts
 from .logs import copy_loggers
@@ -99,7 +98,7 @@ class _Child:
     def __init__(self, pipes: Pipes, send: Sender, setup: Setup) -> None:
         self._pipes, self._send, self._setup = pipes, send, setup
         self._lease = LeaseState()
-        self._cache, self._features = RecordCache(), Features()
+        self._cache, self._server_check = RecordCache(), ServerCheck()
         self._runner = asyncio.Runner()
         self._interrupts = Interrupts()
         self._context: StepContext | None = None
@@ -184,12 +183,12 @@ class _Child:
         if loop := running_loop():
             self._task = asyncio.current_task()
             contain_exits(loop)
-        connection = Connection(wire, tries=1, features=self._features)
+        connection = Connection(wire, tries=1, server_check=self._server_check)
         host = StepHost(connection, loop, self._cache, stuck_grace=self._setup.stuck_grace, is_in_process=True)
         host.on_interrupt = lambda _, grace: host.loop.call_later(grace, give_up)
         self._context = context = StepContext(host, FetchBatchJob.FromString(assignment.job), self._lease)
         context.worker_span = assignment.traceparent
-        job: Job[Any, Any] = Job(context, definition.payload.decode, host.connection, self._state)
+        job: Job[Any, Any] = Job(context, self._lease, definition.payload.decode, host.connection, self._state)
         execute = partial(call_handler, around=self._around)
         with closing(host):
             try:

@@ -16,15 +16,15 @@ from typing_extensions import TypeVar
 
 from corvo.v1 import step_pb2 as pb
 
-from ..connection import fill
-from ..conversions import Duration, items, millis, seconds, short, timestamp, whole
-from ..errors import Interrupted, JobCancelled, StepFailed
-from ..failures import apply_on_error, described
-from ..job import JobDefinition
-from ..job_options import JobOptions, enqueue_request
-from ..outcome import Discard, Outcome, RolledBack
-from ..payload import MISSING, Codec, parsed
-from ..threads import post
+from .._core.calls import fill
+from .._core.conversions import Duration, items, millis, seconds, short, timestamp, whole
+from .._core.errors import Interrupted, JobCancelled, StepFailed
+from .._core.payload import MISSING, Codec, parsed
+from .._core.threads import post
+from .._jobs.failures import apply_on_error, described
+from .._jobs.job import JobDefinition, enqueue_request
+from .._jobs.job_options import JobOptions
+from .._jobs.outcome import Discard, Outcome, RolledBack
 from .branches import Caller
 from .closures import Closure
 from .context import StepContext
@@ -281,7 +281,7 @@ class Steps:
             undo: Reverses the child's work, like the `undo` of `step`. It runs after the child has finished, unless
                 the child has rolled back with its own undos. So if the child's step voids a charge and this undo
                 refunds it, only one of them runs. You cannot combine it with `detached`.
-            **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on`, `chain` or `batch_id`.
+            **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on` or `batch_id`.
         """
         execution = await self._enter(name)
         write = _child(name, job, payload, detached, payload_may_vary, uncancellable, options)

@@ -10,11 +10,11 @@ from typing import Any
 from corvo.v1 import output_pb2, step_pb2 as pb
 from corvo.v1.worker_pb2 import EnqueueRequest, FetchBatchJob, FrameError, UsageReport
 
-from ..connection import fill
-from ..failures import described
-from ..outcome import Cancel, Continue, Discard, Done, Failed, Outcome, Retry, RolledBack, Suspend
-from ..payload import Codec, parsed
-from ..requests import PAYLOAD_BYTES_DEFAULT
+from .._core.calls import fill
+from .._core.payload import Codec, parsed
+from .._jobs.failures import described
+from .._jobs.outcome import Cancel, Continue, Discard, Done, Failed, Outcome, Retry, RolledBack, Suspend
+from .._jobs.requests import PAYLOAD_BYTES_DEFAULT
 from .records import is_finished
 from .results import Approval
 from .rollback import ROLLBACK
@@ -22,7 +22,7 @@ from .rollback import ROLLBACK
 _STEPS_MAX = 10_000
 _JOB_CANCELLED = {"state": pb.STEP_STATE_CANCELLED, "error_reason": "JOB_CANCELLED", "error": "The job was cancelled."}
 _STEP_CANCELLED = {**_JOB_CANCELLED, "error_reason": "STEP_CANCELLED", "error": "The handler cancelled the step."}
-_NOT_FOR_CHILDREN = ("unique_key", "idempotency_key", "depends_on", "chain", "batch_id", "parent_id", "request_id")
+_NOT_FOR_CHILDREN = ("unique_key", "idempotency_key", "depends_on", "batch_id", "parent_id", "request_id")
 
 
 class InMemorySteps:

@@ -1,0 +1,257 @@
+"""Job definitions, which tie a queue to its handler, its default options, and the types of its payload and result.
+
+This module also builds the request for a job from its definition and the options of a call.
+"""
+
+from __future__ import annotations
+
+import copy
+import sys
+import types
+import typing
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any, Generic, TypeVar, Union, Unpack, overload
+
+from corvo.v1 import worker_pb2 as pb
+
+from .._core.conversions import Duration, millis, queue_name, seconds
+from .._core.payload import MISSING, Codec
+from .._gen.flow_types import Flow
+from .cron import Cron
+from .flow import Collect, merged, merging_mode
+from .job_options import DEFAULT_BACKOFF, OPTION_FIELDS, JobOptions
+from .outcome import Outcome
+from .pattern import Pattern
+from .trace import active_traceparent
+
+In = TypeVar("In")
+Out = TypeVar("Out")
+OnError = Callable[[Exception], Outcome | None]
+"""Turns a handler's exception into an outcome, or returns None to fail the attempt as usual."""
+_LATER_FIELDS = pb.JobOptions.DESCRIPTOR.fields_by_name
+_NOT_MERGEABLE = ("unique_key", "depends_on", "batch_id", "agent", "scheduled_at", "callback_url", "creator")
+"""The options that a job cannot have if its sequence may merge it into another job."""
+_LATER_OPTIONS = {name for name, (field, _) in OPTION_FIELDS.items() if field in _LATER_FIELDS}
+"""The options that the server can keep for a job that it enqueues later."""
+
+
+@dataclass(frozen=True, slots=True)
+class NewJob:
+    """A job that `corvo.add` has prepared for a call that takes a list of jobs."""
+
+    _request: pb.EnqueueRequest
+
+
+class JobDefinition(Generic[In, Out]):
+    """Describes a kind of job: its queue, its default options, and the types of its payload and result.
+
+    Create it with `@corvo.job` or `define_job`. Calling it runs the handler directly, without a server:
+    `await resize(Resize("cat.png", 64))`.
+
+    Attributes:
+        queue: The name of the queue, or the text of `pattern`.
+        pattern: The pattern of a handler for several queues, or None. You cannot enqueue such a definition.
+        options: The default options for every job of this kind.
+        collect: How the job collects items into lists, or None if it does not.
+        handler: The function that processes the jobs, or None if `define_job` created the definition.
+    """
+
+    def __init__(
+        self, queue: str | Pattern, payload: Any, result: Any, options: JobOptions, collect: Collect | None = None
+    ) -> None:
+        self.pattern = queue if isinstance(queue, Pattern) else None
+        self.queue = queue.text if isinstance(queue, Pattern) else queue_name(queue)
+        self.options = options
+        self.collect = collect
+        self.payload: Codec[In] = Codec(payload, "payload")
+        self.result: Codec[Out] = Codec(result, "result")
+        self.handler: Callable[..., Any] | None = None
+        self.takes = 1
+        self.is_async = True
+        self.on_error: OnError | None = None
+        self.handler_timeout: float | None = None
+        self.process = False
+        self.soft_time_limit: float | None = None
+        self._loader: Callable[[], JobDefinition[Any, Any]] | None = None
+        self._variant: Callable[[str], JobDefinition[Any, Any]] | None = None
+        """Chooses another definition by a job's payload, because Django's tasks share their queues."""
+        self.schedules: Sequence[Cron] = ()
+        self.weight: int | None = None
+        if self.pattern is None:
+            self._check_options()
+
+    def _check_options(self) -> None:
+        """Makes an invalid option fail where the job is defined, unless the option depends on the payload."""
+        fixed = copy.copy(self)
+        fixed.options = self.options.copy()
+        if callable(fixed.options.get("flow")):
+            del fixed.options["flow"]
+        if self.collect and callable(self.collect.key):
+            fixed.collect = replace(self.collect, key="any")
+        enqueue_request(self.queue, MISSING, {**self.options, "flow": flow_of(fixed, None, None)})
+
+    def __call__(self, payload: In | list[In] = MISSING, job: Any = MISSING, /) -> Any:
+        if self.handler is None:
+            raise TypeError(
+                f"job {self.queue!r} has no handler to call; define it with @corvo.job instead of define_job"
+            )
+        return self.handler(*(one for one in (payload, job) if one is not MISSING))
+
+    def __repr__(self) -> str:
+        return f"<corvo job {self.queue!r}>"
+
+
+@overload
+def define_job(
+    queue: str, *, collect: Collect | None = None, **options: Unpack[JobOptions]
+) -> JobDefinition[Any, Any]: ...
+@overload
+def define_job(
+    queue: str, payload: type[In], *, collect: Collect[In] | None = None, **options: Unpack[JobOptions[In]]
+) -> JobDefinition[In, Any]: ...
+@overload
+def define_job(
+    queue: str,
+    payload: type[In],
+    result: type[Out],
+    *,
+    collect: Collect[In] | None = None,
+    **options: Unpack[JobOptions[In]],
+) -> JobDefinition[In, Out]: ...
+def define_job(
+    queue: str, payload: Any = Any, result: Any = Any, *, collect: Collect | None = None, **options: Unpack[JobOptions]
+) -> JobDefinition[Any, Any]:
+    """Defines a kind of job without its handler, for applications that only enqueue jobs.
+
+    Args:
+        queue: The queue's name, 1 to 255 bytes.
+        payload, result: The types of the payload and the result. By default, any JSON value is accepted.
+        collect: Collects the payloads into lists. `payload` is then the type of one item.
+        **options: The default options for every job of this kind. See `JobOptions`.
+    """
+    return JobDefinition(queue, list[payload] if collect else payload, result, options, collect)
+
+
+def soft_limit(limit: Duration | None, *hard: Duration | None, process: bool, is_async: bool = False) -> float | None:
+    """Returns a soft time limit in seconds. Raises `ValueError` if it could never take effect."""
+    if limit is None:
+        return None
+    soft = seconds("soft_time_limit", limit, 0.001)
+    if not process:
+        raise ValueError("soft_time_limit needs process=True, because Python cannot interrupt a thread")
+    if is_async:
+        raise ValueError("soft_time_limit needs a `def` handler; in an `async def` handler, use asyncio.timeout")
+    if sys.platform == "win32":
+        raise ValueError("soft_time_limit is not available on Windows; use time_limit")
+    if any(one and seconds("time_limit", one) <= soft for one in hard):
+        raise ValueError(f"soft_time_limit is {soft:g} s, but it must be shorter than time_limit and handler_timeout")
+    return soft
+
+
+def without_outcomes(declared: Any) -> Any:
+    """Returns the result type in a return annotation such as `str | Snooze`."""
+    members = typing.get_args(declared) if is_union(declared) else (declared,)
+    kept = tuple(one for one in members if not (isinstance(one, type) and issubclass(one, Outcome)))
+    return Union[kept] if kept else Any  # noqa: UP007 - made at run time
+
+
+def is_union(declared: Any) -> bool:
+    """Whether an annotation is a union, in either of its spellings."""
+    return typing.get_origin(declared) in (Union, types.UnionType)
+
+
+def queue_of(job: JobDefinition[Any, Any] | str) -> str:
+    """The queue of a definition, or a queue's name."""
+    if isinstance(job, str):
+        return queue_name(job)
+    if job.pattern:
+        raise ValueError(f"{job.queue!r} is a pattern and not a queue; pass the name of one queue")
+    return job.queue
+
+
+def payload_text(job: JobDefinition[Any, Any] | str, payload: Any) -> str:
+    """Serializes a payload. Raises if the worker would reject it or receive a different value."""
+    if payload is MISSING:
+        return ""
+    if isinstance(job, str):
+        return _ANY_PAYLOAD.checked(payload)
+    return job.payload.checked([payload] if job.collect else payload)
+
+
+_ANY_PAYLOAD: Codec[Any] = Codec(Any, "payload")
+
+
+def flow_of(
+    job: JobDefinition[Any, Any] | str, payload: Any, given: Flow | Callable[[Any], Flow | None] | None
+) -> Flow:
+    """Returns the flow of a job's definition, with the flow of the call merged into it."""
+
+    def computed(source: Any) -> Any:
+        if callable(source) and payload is MISSING:
+            raise ValueError(f"job {queue_of(job)!r} computes its flow from its payload, so give it a payload here")
+        return source(payload) if callable(source) else source
+
+    if isinstance(job, str):
+        return merged([computed(given)])
+    own = merged([computed(job.options.get("flow"))])
+    if job.collect:
+        if own.sequence:
+            raise ValueError(f"job {job.queue!r} has collect, which sets its sequence; remove flow.sequence")
+        own = replace(own, sequence=computed(job.collect.sequence_for))
+    return merged([own, computed(given)])
+
+
+def later_options(job: JobDefinition[Any, Any] | str, payload: Any) -> pb.JobOptions:
+    """The options of a definition, for the callback of a batch."""
+    if isinstance(job, str):
+        return pb.JobOptions(retry_backoff=DEFAULT_BACKOFF)
+    if unusable := ", ".join(sorted(job.options.keys() - _LATER_OPTIONS)):
+        remedy = "Use a definition without that option here."
+        raise ValueError(f"job {job.queue!r} has {unusable}, which a callback cannot have. {remedy}")
+    request = enqueue_request(job.queue, MISSING, {**job.options, "flow": flow_of(job, payload, None)})
+    if mode := merging_mode(request.flow):
+        remedy = "Use the mode append or cancel here."
+        raise ValueError(f"job {job.queue!r} has the sequence mode {mode}, which a callback cannot have. {remedy}")
+    return pb.JobOptions(**{field.name: value for field, value in request.ListFields() if field.name in _LATER_FIELDS})
+
+
+def enqueue_request(job: JobDefinition[Any, Any] | str, payload: Any, given: JobOptions) -> pb.EnqueueRequest:
+    """The request for a job. Raises `ValueError` or `TypeError`, with the option's name, for what no server accepts."""
+    options: Mapping[str, Any] = given if isinstance(job, str) else {**job.options, **given}
+    unknown = options.keys() - OPTION_FIELDS.keys()
+    if unknown:
+        raise TypeError(f"unknown job option {', '.join(sorted(unknown))}; the options are: {', '.join(OPTION_FIELDS)}")
+    if "delay" in options and "scheduled_at" in options:
+        raise ValueError("a job cannot have both delay and scheduled_at; remove one of them")
+    request = pb.EnqueueRequest(
+        queue=queue_of(job), payload_json=payload_text(job, payload), retry_backoff=DEFAULT_BACKOFF
+    )
+    has_flow = "flow" in options or (not isinstance(job, str) and job.collect)
+    if has_flow:
+        options = {**options, "flow": flow_of(job, payload, given.get("flow"))}
+    if options:
+        fields: dict[str, Any] = {}
+        for name, value in options.items():
+            field, convert = OPTION_FIELDS[name]
+            if value is not None or name == "checkpoint":
+                fields[field] = convert(name, value)
+        # The server would apply its default maximum of 10 minutes even to a longer first delay.
+        if "retry_base_delay" in fields and millis("backoff_base", options["backoff_base"]) > 600_000:
+            fields.setdefault("retry_max_delay", "0s")
+        request.MergeFrom(pb.EnqueueRequest(**fields))
+    if has_flow:
+        _check_merging(request, options)
+    if not request.traceparent and (active := active_traceparent()):
+        request.MergeFrom(pb.EnqueueRequest(traceparent=active))
+    return request
+
+
+def _check_merging(request: pb.EnqueueRequest, options: Mapping[str, Any]) -> None:
+    """Rejects what the sequence modes `replace` and `collect` do not allow."""
+    mode = merging_mode(request.flow)
+    if mode and (names := ", ".join(name for name in _NOT_MERGEABLE if options.get(name))):
+        raise ValueError(f"a job with the sequence mode {mode} cannot have {names}; remove it, or use the mode append")
+    if mode == "collect" and request.payload_json and not request.payload_json.startswith("["):
+        remedy = "pass a list of items, or use a definition with the option collect"
+        raise ValueError(f"payload must be a list for the sequence mode collect; {remedy}")
