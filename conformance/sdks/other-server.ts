@@ -1,17 +1,19 @@
-// A server that only tells its cluster ID, and records what an SDK should never have sent there. It stands for a server of
-// another cluster at the URL that the leader advertises, or for an older server that lists no features.
+// A server that only describes itself, and records what an SDK should never have sent there. It stands for a server of
+// another cluster at the URL that the leader advertises, or for a Corvo 0.3, which lists no features.
 import { once } from "node:events";
 import { createServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { connectNodeAdapter } from "@connectrpc/connect-node";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 
+const info = { clusterId: "0".repeat(32), serverVersion: "0.3.1" };
+
 export class OtherServer {
   /** The method of each request, marked if the request had a credential. Each text appears once. */
   readonly received = new Set<string>();
   private readonly server = createServer(
     connectNodeAdapter({
-      routes: ({ rpc }) => rpc(WorkerService.method.getServerInfo, () => ({ clusterId: "0".repeat(32) })),
+      routes: ({ rpc }) => rpc(WorkerService.method.getServerInfo, () => info),
     }),
   ).on("request", ({ url, headers }) => {
     this.received.add(`${url.split("/").at(-1)}${headers["x-api-key"] ? " with a credential" : ""}`);

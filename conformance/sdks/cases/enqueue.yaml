@@ -91,7 +91,6 @@
     - { what: a unique key of 256 bytes, queue: =q, options: { uniqueKey: $long:256 }, reason: TOO_LARGE, field: unique_key }
     - { what: a request id of 129 bytes, queue: =q, options: { requestId: $long:129 }, reason: TOO_LARGE, field: request_id }
     - { what: more than a million attempts, queue: =q, options: { maxAttempts: 1000001 }, reason: "TOO_LARGE|INVALID_VALUE", field: max_retries }
-    - { what: a chain without a second step, queue: =q, options: { chain: { then: [] } }, reason: "INVALID_VALUE|REQUIRED|TOO_SMALL", field: null }
     - { what: an open batch that does not exist, queue: =q, options: { batchId: batch_00000000000000000000000001 }, reason: NOT_FOUND, field: null }
     - { what: a dependency with a wrong id, queue: =q, options: { dependsOn: [nonsense] }, reason: INVALID_VALUE, field: null }
   steps:

@@ -50,21 +50,15 @@
     - job: { id: $job.id }
       gives: { flow: { group: b, limits: [{ name: =tenant, key: a, cost: 2 }], sequence: { key: s } } }
 
-- name: a step of a chain has the flow and the time limit of its definition
-  tags: [sdk]
-  steps:
-    - make: { queue: =q, is: completed, options: { chain: { then: [{ queue: =next, payload: { n: 2 }, defined: &both { timeLimitMs: 5000, flow: { group: a, sequence: { key: s } } } }] } } }
-    - &hasBoth
-      fetch: { queues: [=next] }
-      gives: { jobs: [*both] }
-
 - name: the callback of a batch has the flow and the time limit of its definition
   tags: [sdk]
   steps:
-    - enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =next, payload: 2, defined: *both } }
+    - enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =next, payload: 2, defined: &both { timeLimitMs: 5000, flow: { group: a, sequence: { key: s } } } } }
       as: batch
     - cancel: { id: $batch.jobs.0.id }
-    - *hasBoth
+    - &hasBoth
+      fetch: { queues: [=next] }
+      gives: { jobs: [*both] }
 
 - name: the jobs of a schedule have its flow and time limit
   steps:
@@ -99,21 +93,3 @@
   steps:
     - enqueue: { queue: =q, payload: 1, options: $options }
       fails: INVALID_ARGUMENT|INVALID_VALUE
-
-- name: "an older server never gets the chance to ignore {field}"
-  tags: [sdk]
-  each: [{ field: flow, options: { flow: { group: a } } }, { field: time_limit_ms, options: { timeLimitMs: 1000 } }]
-  steps:
-    - olderServer:
-      as: older
-    - connect: { client: app, url: $older.url, apiKey: null, transport: auto }
-    - enqueue: { client: app, queue: =q, payload: 1, options: $options }
-      fails: &unsupported { reason: UNSUPPORTED, field: $field }
-    - enqueueMany: { client: app, jobs: [{ queue: =q, payload: 1, options: $options }] }
-      fails: *unsupported
-    - batches.create: { client: app, callback: { queue: =q, payload: 1, defined: $options } }
-      fails: *unsupported
-    - schedules.put: { client: app, name: =s, cron: "@daily", queue: =q, payload: 1, options: $options }
-      fails: *unsupported
-    - otherServer:
-      gives: { received: [GetServerInfo] }

@@ -29,35 +29,18 @@
     - rest: { path: "jobs/${job.id}" }
       gives: { json: { artifacts: [{ name: report, url: "https://example.com/report.pdf" }] } }
 
-- name: a step of a chain has the options of its definition
+- name: the callback of a batch has the options of its definition
   tags: [sdk]
   steps:
-    - make:
-        queue: =q
-        is: completed
-        options: { chain: { then: [{ queue: =next, payload: { n: 2 }, defined: &defined { maxAttempts: 9, priority: high, tags: { team: a } } }] } }
+    - enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =next, payload: 2, defined: &defined { maxAttempts: 9, priority: high, tags: { team: a } } } }
+      as: batch
+    - cancel: { id: $batch.jobs.0.id }
     - &fetch
       fetch: { queues: [=next] }
       as: got
     - &hasOptions
       job: { id: $got.jobs.0.id }
       gives: *defined
-
-- name: the failure handler of a chain has the options of its definition
-  tags: [sdk]
-  steps:
-    - make: { queue: =q, is: dead, options: { chain: { then: [{ queue: =never, payload: { n: 2 } }], onFailure: { queue: =next, payload: { n: 3 }, defined: *defined } } } }
-    - *fetch
-    - *hasOptions
-
-- name: the callback of a batch has the options of its definition
-  tags: [sdk]
-  steps:
-    - enqueueBatch: { jobs: [{ queue: =q, payload: 1 }], callback: { queue: =next, payload: 2, defined: *defined } }
-      as: batch
-    - cancel: { id: $batch.jobs.0.id }
-    - *fetch
-    - *hasOptions
 
 - name: the callback of an open batch has the options of its definition
   tags: [sdk]
@@ -70,3 +53,23 @@
     - cancel: { id: $job.id }
     - *fetch
     - *hasOptions
+
+# Corvo 0.3 would accept a job and ignore the options that it does not know.
+- name: a server that lists no features is sent no job
+  tags: [sdk]
+  steps:
+    - olderServer:
+      as: older
+    - connect: { client: app, url: $older.url, apiKey: null, transport: auto }
+    - enqueueEach: { client: app, jobs: [{ queue: =q, payload: 1 }] }
+      gives: { outcomes: [{ error: { reason: UNSUPPORTED, code: unimplemented, field: null, outcomeUnknown: false, message: /0\.5 or newer.* version 0\.3\.1/ } }] }
+    - enqueueMany: { client: app, jobs: [{ queue: =q, payload: 1 }] }
+      fails: UNSUPPORTED
+    - enqueueBatch: { client: app, jobs: [{ queue: =q, payload: 1 }] }
+      fails: UNSUPPORTED
+    - batches.create: { client: app, callback: { queue: =q, payload: 1 } }
+      fails: UNSUPPORTED
+    - schedules.put: { client: app, name: =s, cron: "@daily", queue: =q, payload: 1 }
+      fails: UNSUPPORTED
+    - otherServer:
+      gives: { received: [GetServerInfo] }

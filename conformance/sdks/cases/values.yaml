@@ -3,9 +3,6 @@
 - name: "a value that would be lost is rejected: {what}"
   tags: [sdk]
   each:
-    - { what: a step's string, options: { chain: { then: [{ queue: next, payload: ada }] } } }
-    - { what: a failure job's list, options: { chain: { then: [{ queue: next }], onFailure: { queue: next, payload: [1] } } } }
-    - { what: an exit job's number, options: { chain: { then: [{ queue: next }], onExit: { queue: next, payload: 0 } } } }
     - { what: a misspelled priority, options: { priority: hihg } }
     - { what: a misspelled backoff, options: { backoff: fixd } }
   steps:

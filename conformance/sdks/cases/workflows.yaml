@@ -62,56 +62,23 @@
     - fetch: { queues: [=after], count: 9, waitMs: 0 }
       gives: { jobs: [{}] }
 
-- name: each step of a chain finds the result of the one before
+# Only clients of Corvo 0.3 create chains, but a worker of any SDK may get their jobs.
+- name: a step of a chain finds the result of the one before, and can end the chain
   steps:
-    - enqueue:
-        queue: =a
-        payload: 1
-        options: { chain: { then: [{ queue: =b, payload: { strict: true } }, { queue: =c }], onExit: { queue: =exit } } }
-      as: job
+    - rest: { path: enqueue, body: { queue: =a, payload: 1, chain: { steps: [{ queue: =a }, { queue: =b }, { queue: =c }], on_exit: { queue: =exit } } } }
     - fetch: { queues: [=a], waitMs: 0 }
       as: a
-    - ack: { id: $job.id, fence: $a.jobs.0.fence, result: { rows: 5 } }
+    - ack: { id: $a.jobs.0.id, fence: $a.jobs.0.fence, result: { rows: 5 } }
     - fetch: { queues: [=b], waitMs: 0 }
       as: b
-      gives: { jobs: [{ payload: { previous_job_id: $job.id, previous_result: { rows: 5 }, strict: true }, attempt: 1 }] }
+      gives: { jobs: [{ payload: { previous_job_id: $a.jobs.0.id, previous_result: { rows: 5 } } }] }
     - job: { id: $b.jobs.0.id }
       gives: { chainStep: 1, chainId: $any }
-    - ack: { id: $b.jobs.0.id, fence: $b.jobs.0.fence }
+    - ack: { id: $b.jobs.0.id, fence: $b.jobs.0.fence, exitChain: true }
     - fetch: { queues: [=c], waitMs: 0 }
-      as: c
-      gives: { jobs: [{ payload: { previous_job_id: $b.jobs.0.id } }] }
-    - ack: { id: $c.jobs.0.id, fence: $c.jobs.0.fence }
-    - fetch: { queues: [=exit], count: 9, waitMs: 0 }
-      gives: { jobs: [{ payload: { previous_job_id: $c.jobs.0.id } }] }
-
-- name: a step can end its chain
-  steps:
-    - enqueue: { queue: =a, payload: 1, options: { chain: { then: [{ queue: =b }], onExit: { queue: =exit } } } }
-      as: job
-    - fetch: { queues: [=a], waitMs: 0 }
-      as: a
-    - ack: { id: $job.id, fence: $a.jobs.0.fence, exitChain: true }
-    - fetch: { queues: [=b], waitMs: 0 }
       gives: { jobs: [] }
     - fetch: { queues: [=exit], waitMs: 0 }
       gives: { jobs: [{}] }
-
-- name: "a chain fails when a step is {is}"
-  each: [{ is: dead, verb: fail, error: broken }]
-  steps:
-    - enqueue:
-        queue: =a
-        payload: 1
-        options: { maxAttempts: 1, chain: { then: [{ queue: =b }], onFailure: { queue: =alarm, payload: { who: ops } } } }
-      as: job
-    - fetch: { queues: [=a], waitMs: 0 }
-      as: a
-    - fail: { id: $job.id, fence: $a.jobs.0.fence, error: broken }
-    - fetch: { queues: [=alarm], waitMs: 0 }
-      gives: { jobs: [{ payload: { failed_job_id: $job.id, failed_step: 0, error: broken, who: ops } }] }
-    - fetch: { queues: [=b], waitMs: 0 }
-      gives: { jobs: [] }
 
 - name: a job waits until those that it depends on are completed
   steps:

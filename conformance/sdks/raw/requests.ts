@@ -25,12 +25,10 @@ const ms = (value: number | undefined): string | undefined => (value === undefin
 const snake = (name: string): string => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 const snakeKeys = (args: Args): Args =>
   Object.fromEntries(Object.entries(args).map(([name, value]) => [snake(name), value]));
-const step = ({ queue, payload }: Args): Args => ({ queue, payload_json: text(payload) });
 
 /** Builds an `EnqueueRequest`. An option that is not named here goes into the field with the same name. */
 function newJob({ queue, payload, options = {} }: Args): Args {
   const {
-    chain,
     agent,
     uniquePeriodSeconds,
     maxAttempts,
@@ -67,11 +65,6 @@ function newJob({ queue, payload, options = {} }: Args): Args {
       max_iterations: agent.maxIterations,
       max_cost_usd: agent.maxCostUsd,
       iteration_timeout: ms(agent.iterationTimeoutMs),
-    },
-    chain: chain && {
-      steps: [{ queue }, ...chain.then.map(step)],
-      on_failure: chain.onFailure && step(chain.onFailure),
-      on_exit: chain.onExit && step(chain.onExit),
     },
   };
 }
