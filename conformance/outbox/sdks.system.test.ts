@@ -149,8 +149,6 @@ test("TypeScript gives a job the same options as enqueue does", async () => {
     uniquePeriodSeconds: 5,
     tags: { a_json: "b" },
     checkpoint: { page: 2 },
-    // biome-ignore lint/suspicious/noThenProperty: it lists the steps of a chain
-    chain: { then: [{ job: "next", payload: { n: 1 } }], onFailure: { job: "failed" } },
   };
   const client = connect({ url: server.url });
   onTestFinished(() => client.close());

@@ -43,7 +43,7 @@ export const plants: Readonly<Record<string, Plant>> = {
     right: "jobId: job.id, fence: job.fence,",
     wrong: "jobId: job.id,",
     // On a slow machine, the worker would notice its lost lease in time and send no acknowledgement at all.
-    also: { right: 'includes("watch_leases")', wrong: 'includes("nothing")' },
+    also: { right: "!keeper.holdsJobSince(", wrong: "true || !keeper.holdsJobSince(" },
     noticedBy: "workers: a late return does not end the lease of another worker with the same ID",
     why: /job: \.state is "completed", not "active"/,
   },

@@ -90,8 +90,6 @@ class Load {
         job("die", { maxAttempts: 1 }, 5000),
         job("report", {}, 2000),
         job("agent", { agent: { maxIterations: 5 } }),
-        // biome-ignore lint/suspicious/noThenProperty: the SDKs call the steps of a chain `then`
-        job("return", { chain: { then: [{ queue, payload: {} }] } }),
       ],
     }).then(({ jobs }) => jobs)) as { id: string }[];
     await this.call("enqueue", job("return", { dependsOn: [first.id], parentId: first.id }));

@@ -19,9 +19,10 @@ import { recorder } from "./without-server.js";
 /** Fields that need no option, by the reason. A name without a message stands for that field in every message. */
 const exempt = {
   "another field says the same": [
-    ...["expire_after", "retry_base_delay_ms", "retry_max_delay_ms", "chain_id", "chain_step", "chain_config_json"],
+    ...["expire_after", "retry_base_delay_ms", "retry_max_delay_ms"],
     "AckRequest.ack_status",
   ],
+  "only clients of Corvo 0.3 create chains": ["chain", "chain_id", "chain_step", "chain_config_json"],
   "the fence identifies a lease": [
     "AckRequest",
     "FailRequest",
@@ -56,7 +57,6 @@ const laterOptions: FollowUpOptions = {
   agent: { maxIterations: 1, maxCostUsd: 1, iterationTimeoutMs: 1 },
 };
 const later = followUp(defineJob<object>("later", laterOptions), {});
-const then = [later];
 
 const responses: Record<string, Record<string, unknown>> = {
   GetServerInfoResponse: { features: ["flow", "time_limit"] },
@@ -78,8 +78,6 @@ async function useEveryOption(client: CorvoClient): Promise<void> {
       checkpoint: 1,
     },
     ...{ parentId: "p", dependsOn: ["d"], ignoreMissingDependencies: true, batchId: "b" },
-    chain: { then, onFailure: later, onExit: later },
-    ending: { state: "dead", result: 1, error: "e", attempts: 1 },
   };
   const tokens = { inputTokens: 1, outputTokens: 1, cacheCreationTokens: 1, cacheReadTokens: 1 };
   const usage = { ...tokens, model: "m", provider: "p", costUsd: 1 };
@@ -157,10 +155,8 @@ test("every field of the requests of producers and workers can be set", async ()
   expect(messages).toContain(JobOptionsSchema);
 });
 
-test("a chain step keeps the options of its definition, and an option that it cannot have is an error", async () => {
+test("an option that a batch callback cannot have is an error", async () => {
   const client = recorder();
-  await client.enqueue("q", 1, { chain: { then } });
-  expect(client.added[0].options.chain?.then).toEqual([{ job: "later", payload: {}, options: laterOptions }]);
   const unique = followUp(defineJob<number>("unique", { uniqueKey: "k" }), 1);
   await expect(client.batches.create(unique)).rejects.toThrow('Job "unique" has the option uniqueKey');
 });

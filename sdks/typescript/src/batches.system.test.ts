@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../server/test/harness.js";
-import { type ChainOptions, connect, type FollowUp } from "./index.js";
+import { connect } from "./index.js";
 
 let server: TestServer;
 let client: ReturnType<typeof connect>;
@@ -18,10 +18,6 @@ async function take(queue: string) {
   const [job] = await client.fetch([queue], { waitMs: 5_000 });
   if (job === undefined) throw new Error(`no job in ${queue}`);
   return job;
-}
-
-function chainOf(then: readonly FollowUp[], ends: Omit<ChainOptions, "then"> = {}): ChainOptions {
-  return { then, ...ends };
 }
 
 async function idsOf(items: AsyncIterable<{ id: string }>): Promise<string[]> {
@@ -88,7 +84,7 @@ test("an open batch takes members until it is sealed", async () => {
   expect(await client.batches.seal(batchId)).toBe(callback);
 });
 
-test("batches and chains are listed newest first, page by page", async () => {
+test("batches are listed newest first, page by page", async () => {
   const ids = [];
   for (let i = 0; i < 3; i++) ids.push(await client.batches.create());
   const open = await idsOf(client.batches.list({ state: "open", pageSize: 2 }));
@@ -100,66 +96,21 @@ test("batches and chains are listed newest first, page by page", async () => {
   await expect(client.batches.list({ state: "bogus" as never }).next()).rejects.toMatchObject({ field: "state" });
 });
 
-test("a chain adds each step with the result of the one before, and its end", async () => {
-  const { id } = await client.enqueue(
-    "sdk.ingest",
-    { file: "a.csv" },
-    {
-      chain: chainOf([{ job: "sdk.clean", payload: { strict: true } }, { job: "sdk.load" }], {
-        onFailure: { job: "sdk.alarm" },
-        onExit: { job: "sdk.tidy" },
-      }),
-    },
-  );
-  const { chainId } = await client.job(id);
-  expect(await client.batches.chain(chainId)).toMatchObject({
-    id: chainId,
-    state: "running",
-    step: 0,
-    steps: [
-      { queue: "sdk.ingest", jobId: id },
-      { queue: "sdk.clean", jobId: "" },
-      { queue: "sdk.load", jobId: "" },
-    ],
-    onFailure: { queue: "sdk.alarm", jobId: "" },
-    onExit: { queue: "sdk.tidy", jobId: "" },
+test("a commit can end a chain that a client of Corvo 0.3 has created", async () => {
+  await client.rpc.worker.enqueue({
+    queue: "sdk.exits",
+    chain: { steps: [{ queue: "sdk.exits" }, { queue: "sdk.never" }] },
   });
-  await client.ack((await take("sdk.ingest")).id, { result: { rows: 3 } });
-  const clean = await take("sdk.clean");
-  expect(clean.payload).toEqual({ previous_job_id: id, previous_result: { rows: 3 }, strict: true });
-  await client.ack(clean.id, { exitChain: true });
-  const tidy = await take("sdk.tidy");
-  // Over RPC no result is the result {}.
-  expect(tidy.payload).toEqual({ previous_job_id: clean.id, previous_result: {} });
-  expect(await client.fetch(["sdk.load", "sdk.alarm"], { waitMs: 0 })).toEqual([]);
-  const ended = await client.batches.chain(chainId);
-  expect(ended).toMatchObject({ state: "exited", step: 1, onExit: { queue: "sdk.tidy", jobId: tidy.id } });
-  expect(await idsOf(client.batches.chains({ state: "exited" }))).toEqual([chainId]);
-  expect(await client.batches.chainsPage({ state: "exited" })).toMatchObject({ items: [{ id: chainId }], cursor: "" });
-});
-
-test("an atomic step can end its chain", async () => {
-  await client.enqueue("sdk.exits", {}, { chain: chainOf([{ job: "sdk.never" }]) });
   const { id } = await take("sdk.exits");
   await client.commit(id, { exitChain: true });
-  expect(await client.batches.chain((await client.job(id)).chainId)).toMatchObject({ state: "exited", step: 0 });
-});
-
-test("a step that dies fails the chain; a retry of it lets the chain go on", async () => {
-  const chain = chainOf([{ job: "sdk.second" }], { onFailure: { job: "sdk.failed", payload: { page: "ops" } } });
-  const { id } = await client.enqueue("sdk.first", {}, { chain, maxAttempts: 1 });
-  const { chainId } = await client.job(id);
-  await client.fail((await take("sdk.first")).id, "boom");
-  const handler = await take("sdk.failed");
-  expect(handler.payload).toEqual({ failed_job_id: id, failed_step: 0, error: "boom", page: "ops" });
-  expect(await client.batches.chain(chainId)).toMatchObject({
-    state: "failed",
-    onFailure: { queue: "sdk.failed", jobId: handler.id },
+  expect(await client.batches.chain((await client.job(id)).chainId)).toMatchObject({
+    state: "exited",
+    step: 0,
+    steps: [
+      { queue: "sdk.exits", jobId: id },
+      { queue: "sdk.never", jobId: "" },
+    ],
   });
-  await client.retry(id);
-  await client.ack((await take("sdk.first")).id);
-  await client.ack((await take("sdk.second")).id);
-  expect(await client.batches.chain(chainId)).toMatchObject({ state: "completed", step: 1 });
 });
 
 test("a job waits for those that it depends on, says for whom, and for good when one is gone", async () => {
@@ -188,16 +139,6 @@ test("a job waits for those that it depends on, says for whom, and for good when
   await client.delete(gone.id);
   expect(await client.fetch(["sdk.report"], { waitMs: 0 })).toEqual([]);
   expect((await client.batches.dependencies(stuck.id)).dependsOn).toMatchObject([{ state: "missing", met: false }]);
-});
-
-test("the first step of a chain may wait for others", async () => {
-  const data = await client.enqueue("sdk.data", {});
-  const { id } = await client.enqueue("sdk.begin", {}, { chain: chainOf([{ job: "sdk.go" }]), dependsOn: [data.id] });
-  expect(await client.fetch(["sdk.begin"], { waitMs: 0 })).toEqual([]);
-  await client.ack((await take("sdk.data")).id);
-  expect((await take("sdk.begin")).id).toBe(id);
-  await client.ack(id);
-  expect((await take("sdk.go")).payload).toEqual({ previous_job_id: id, previous_result: {} });
 });
 
 test("children are counted by what became of them", async () => {
@@ -229,12 +170,9 @@ test("what does not exist, or cannot be meant, is refused with a reason and its 
     reason: "INVALID_VALUE",
     field: "depends_on[0]",
   });
-  await expect(client.enqueue("q", 1, { chain: chainOf([]) })).rejects.toThrow(
-    "Invalid chain: `then` must have at least one step.",
-  );
 });
 
-test("validateOnly looks at batches and chains and changes nothing", async () => {
+test("validateOnly looks at batches and changes nothing", async () => {
   const before = await idsOf(client.batches.list());
   await client.validateOnly().enqueueBatch([{ job: "sdk.looked", payload: 1 }], { job: "sdk.all" });
   await client.validateOnly().batches.create();

@@ -60,10 +60,10 @@ export interface Enqueued<Result = unknown> {
   /** The job's ID. Pass it to `client.finished` to wait for the result. */
   id: JobId<Result>;
   /**
-   * Whether the job can run now (`pending`), runs later (`scheduled`), already existed (`duplicate`), was merged into
-   * the latest job of its sequence (`merged`), or was stored with the option `ending` (`ended`).
+   * Whether the job can run now (`pending`), runs later (`scheduled`), already existed (`duplicate`), or was merged
+   * into the latest job of its sequence (`merged`).
    */
-  status: "pending" | "scheduled" | "duplicate" | "merged" | "ended";
+  status: "pending" | "scheduled" | "duplicate" | "merged";
   /**
    * True if another job already has the same unique key or idempotency key. No job was created, and `id` is the
    * existing job's ID.

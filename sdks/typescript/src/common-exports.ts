@@ -23,7 +23,7 @@ export {
   type JobId,
   type JobName,
 } from "./job.js";
-export type { AgentLimits, ChainOptions, EnqueueOptions, FollowUpOptions } from "./job-options.js";
+export type { AgentLimits, EnqueueOptions, FollowUpOptions } from "./job-options.js";
 export type { JobSteps, LogLevel, OutputEntry, StepInfo } from "./job-records.js";
 export type { JobRef } from "./job-ref.js";
 export type { LimitReport, LimitReportOptions } from "./limit-reports.js";

@@ -11,12 +11,12 @@ import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CallOptions, ChangeOptions, ClientOptions, RetryOptions } from "./client-options.js";
 import type { Enqueuer } from "./enqueuer.js";
-import { cancelled } from "./errors.js";
+import { cancelled, emptyResponse } from "./errors.js";
 import type { FrameRoutes } from "./frames.js";
 import { checkOptions, type OptionNames } from "./option-names.js";
 import { newRequestId } from "./requests.js";
 import { type Backoff, checkedMs, defaultBackoff, repeat } from "./retry.js";
-import { ServerFeatures } from "./server-features.js";
+import { ServerCheck } from "./server-check.js";
 
 export const retryOptionNames: OptionNames<RetryOptions> = { timeoutMs: true, tries: true, backoff: true };
 const clientOptionNames: OptionNames<ClientOptions> = {
@@ -35,8 +35,8 @@ export interface Caller {
   read<T>(options: CallOptions, call: (options: WireOptions) => Promise<T>): Promise<T>;
   /** Runs a call that changes something. All its tries get the same request ID, so that it takes effect only once. */
   change<T>(options: ChangeOptions, call: (options: WireOptions, requestId: string) => Promise<T>): Promise<T>;
-  /** Every call that sends jobs first checks here that the server supports their options. */
-  readonly features: ServerFeatures;
+  /** Every call that sends jobs awaits this first. It rejects if the server is too old, or returns the time left in ms. */
+  checkServer(options: CallOptions): Promise<number>;
 }
 
 /** The base of the client. It retries failed requests, and gives every request that changes something a request ID. */
@@ -70,11 +70,16 @@ export class Connection {
       const requestId = options.requestId ?? newRequestId();
       return this.repeat(options, (wireOptions) => call(wireOptions, requestId));
     },
-    features: new ServerFeatures(async (options) => {
-      const info = await this.repeat(options, (wireOptions) => this.rpc.worker.getServerInfo({}, wireOptions));
-      return info.features;
-    }),
+    checkServer: ({ timeoutMs, signal }) => this.serverCheck.pass(this.limitMs(timeoutMs), signal),
   };
+  /** @internal */
+  protected readonly serverCheck = new ServerCheck((options) =>
+    this.repeat(options, async (wireOptions) => {
+      const info = await this.rpc.worker.getServerInfo({}, wireOptions);
+      if (info.serverVersion === "" && info.features.length === 0) throw emptyResponse();
+      return info;
+    }),
+  );
   private readonly stubs = new Map<DescService, unknown>();
   /** @internal How a worker sends its frames. */
   readonly routes: FrameRoutes;

@@ -39,7 +39,8 @@ const overloaded = { code: "resource_exhausted", reason: "OVERLOADED" };
 
 test("jobs that arrive while two frames are in flight share the next one", async () => {
   const answer = gate<undefined>();
-  const { enqueue, contents } = setUp(() => answer.promise);
+  const { enqueue, contents } = setUp((count) => (count > 1 ? answer.promise : undefined));
+  await enqueue(0); // The first enqueue waits for a lookup.
   const calls = [];
   for (const n of [1, 2, 3, 4, 5]) {
     calls.push(enqueue(n));
@@ -47,7 +48,7 @@ test("jobs that arrive while two frames are in flight share the next one", async
   }
   answer.open(undefined);
   expect(await Promise.all(calls)).toEqual(["1", "2", "3", "4", "5"]);
-  expect(contents()).toEqual(["1", "2", "3,4,5"]);
+  expect(contents()).toEqual(["0", "1", "2", "3,4,5"]);
 });
 
 test("large jobs do not wait for a free frame, and a caller's next job is sent before the next caller continues", async () => {

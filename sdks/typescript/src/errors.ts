@@ -169,3 +169,11 @@ export function reportDamaged(ids: readonly string[], onDamaged: ((jobId: string
       { code: "data_loss", reason: "DATA_LOST" },
     );
 }
+
+/** An empty body is a valid message, so a response that a proxy has cut off could pass for a real one. */
+export function emptyResponse(): CorvoError {
+  return new CorvoError("The server's response is empty. A proxy may have cut it off.", {
+    code: "unavailable",
+    reason: "UNAVAILABLE",
+  });
+}

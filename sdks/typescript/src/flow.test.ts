@@ -1,28 +1,16 @@
 // Flow control as far as the SDK decides it. What the server does with these options is in conformance/sdks/cases.
 
 import type { LimitReport } from "@corvo/gen/corvo/v1/flow_pb.js";
-import { AckOutcome, EnqueueOutcome, type LifecycleStreamRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { AckOutcome, type LifecycleStreamRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { expect, test } from "vitest";
 import { z } from "../type-tests/zod.js";
 import type { Handling } from "./attempt.js";
 import type { FrameRequest, FrameResponse } from "./frames.js";
 import { Handlers } from "./handlers.js";
-import {
-  type CorvoClient,
-  connect,
-  defineJob,
-  type EnqueueOptions,
-  type FlowOptions,
-  type FollowUp,
-  followUp,
-  type JobContext,
-  outbox,
-  outcome,
-  Worker,
-} from "./index.js";
+import { connect, defineJob, type FlowOptions, type JobContext, outbox, outcome, Worker } from "./index.js";
 import { QueueOrder } from "./queue-order.js";
 import { during, gate } from "./testing/events.js";
-import { type FakeServer, fakeClient, never } from "./testing/fake-server.js";
+import { type FakeServer, never } from "./testing/fake-server.js";
 import { leased, make, serving } from "./testing/fake-worker.js";
 import { recorder, work } from "./without-server.js";
 
@@ -30,8 +18,6 @@ const summarize = defineJob<{ org: string; tokens: number }>("summarize", {
   flow: ({ org, tokens }) => ({ group: org, limits: { tenant: { key: org }, tokens: { cost: tokens } } }),
 });
 const doc = { org: "acme", tokens: 1.5 };
-// biome-ignore lint/suspicious/noThenProperty: it names an option and is never awaited
-const chainOf = (step: FollowUp, onFailure?: FollowUp) => ({ then: [step], onFailure });
 const digest = defineJob("digest", {
   schema: z.object({ to: z.string(), at: z.coerce.date() }),
   flow: ({ to }) => ({ group: to }),
@@ -43,12 +29,12 @@ test("a definition computes the flow from the payload, and a call adds to it wit
   const client = recorder();
   await client.enqueue(summarize, doc);
   await client.enqueue(summarize, doc, { flow: { sequence: { key: "s" }, limits: { tokens: { cost: 9 }, more: {} } } });
-  await client.enqueue("q", 1, { chain: chainOf(followUp(summarize, doc)), flow: { limits: {} } });
+  await client.enqueue("q", 1, { flow: { limits: {} } });
   const flow = { group: "acme", limits: { tenant: { key: "acme" }, tokens: { cost: 2 } } };
   expect(client.added.map(({ options }) => options)).toEqual([
     { flow },
     { flow: { ...flow, sequence: { key: "s" }, limits: { ...flow.limits, tokens: { cost: 9 }, more: {} } } },
-    { chain: chainOf({ job: "summarize", payload: doc, options: { flow } }) },
+    {},
   ]);
 });
 
@@ -72,10 +58,15 @@ test.each<[object, string]>([
   [{ flow: { sequence: { key: "k", mode: "collect", size: 1 } } }, "Invalid flow.sequence.size 1"],
   [{ flow: { sequence: { key: "k", mode: "collect", size: 2 } } }, "needs an array"],
   [{ flow: replace, uniqueKey: "u" }, "cannot have the option uniqueKey"],
-  [{ chain: chainOf({ job: "next", options: { flow: replace } }) }, 'Job "next" has the sequence mode "replace"'],
   [{ timeLimitMs: 86_400_001 }, "Invalid timeLimitMs 86400001"],
 ])("the options %j are rejected before anything is stored", (options, message) => {
   expect(() => outbox.row("q", 1, options)).toThrow(message);
+});
+
+test("the callback of a batch cannot be merged into another job", async () => {
+  await expect(recorder().batches.create({ job: "next", options: { flow: replace } })).rejects.toThrow(
+    'Job "next" has the sequence mode "replace"',
+  );
 });
 
 test("a definition or a handler with a bad option is rejected at once", () => {
@@ -100,58 +91,6 @@ test("a collecting definition validates each item, and its handler gets the pars
   const worker = new Worker(connect()).handle(digest, (notes) => notes.map(({ at }) => at.getTime()));
   expect(await work(worker, digest, [note, note])).toMatchObject({ outcome: "complete", result: [5, 5] });
   await expect(work(worker, digest, note as never)).rejects.toThrow("pass work() an array");
-});
-
-/** A server with these features, which accepts enqueues in frames and counts its requests. */
-function serverWith(features: string[]) {
-  const counts = { infos: 0, jobs: 0 };
-  const client = fakeClient({
-    frame({ enqueues }) {
-      counts.jobs += enqueues.length;
-      return { enqueuedJobIds: enqueues.map(() => "j"), enqueueOutcomes: enqueues.map(() => EnqueueOutcome.MERGED) };
-    },
-    worker: {
-      getServerInfo() {
-        counts.infos++;
-        return { features };
-      },
-    },
-  });
-  return { client, counts };
-}
-
-const calls: Record<string, (client: CorvoClient, options: Pick<EnqueueOptions, "flow" | "timeLimitMs">) => unknown> = {
-  enqueue: (client, options) => client.enqueue("q", 1, options),
-  enqueueMany: (client, options) => client.enqueueMany([{ job: "q", payload: 1, options }]),
-  "a chain step": (client, options) => client.enqueue("q", 1, { chain: chainOf({ job: "q", options }) }),
-  onFailure: (client, options) => client.enqueue("q", 1, { chain: chainOf({ job: "q" }, { job: "q", options }) }),
-  "a batch's callback": (client, options) => client.enqueueBatch([{ job: "q", payload: 1 }], { job: "q", options }),
-  "batches.create": (client, options) => client.batches.create({ job: "q", options }),
-  commit: (client, options) => client.commit("j", { jobs: [{ job: "q", payload: 1, options }] }),
-  "schedules.put": (client, job) => client.schedules.put("n", "@daily", "q", 1, { job }),
-  "a declared schedule": (client, options) =>
-    new Worker(client, { scheduleSet: "app", shutdownSignals: false })
-      .handle(defineJob<number>("q", { ...options, schedule: { cron: "@daily", payload: 1 } }), () => {})
-      .run(),
-};
-test.each(Object.keys(calls))("%s does not let an older server ignore an option", async (name) => {
-  const { client, counts } = serverWith([]);
-  const unsupported = (field: string) => ({ reason: "UNSUPPORTED", field, outcomeUnknown: false });
-  await expect(calls[name](client, { flow: { group: "g" } })).rejects.toMatchObject(unsupported("flow"));
-  await expect(calls[name](client, { timeLimitMs: 1 })).rejects.toMatchObject(unsupported("time_limit_ms"));
-  expect(counts.jobs).toBe(0);
-});
-
-test("the features are read once for many jobs, never for plain jobs, and again after an upgrade", async () => {
-  const features: string[] = [];
-  const { client, counts } = serverWith(features);
-  await client.enqueue("q", 1);
-  expect(counts.infos).toBe(0);
-  await expect(client.enqueue(summarize, doc)).rejects.toMatchObject({ reason: "UNSUPPORTED" });
-  features.push("flow");
-  await Promise.all(Array.from({ length: 20 }, () => client.enqueue(summarize, doc)));
-  expect(await client.enqueue(summarize, doc)).toEqual({ id: "j", status: "merged", merged: true, duplicate: false });
-  expect(counts).toEqual({ infos: 2, jobs: 22 });
 });
 
 test("work: charges add up, and rateLimited pauses the key and returns the cost", async () => {
@@ -232,7 +171,6 @@ test("a slow handler hears of a cancellation long before the next heartbeat", as
       return frame.watchLeases === 0n ? { leaseRevision: 1n } : never(signal);
     },
     worker: {
-      getServerInfo: () => ({ features: ["watch_leases"] }),
       heartbeat: () => ({ jobs: { job_1: { status: "cancel" } } }),
     },
   };

@@ -1,13 +1,10 @@
 // The options of a job, and how each one maps to a field of `EnqueueRequest`. To add an option, add it to
-// `EnqueueOptions` and to `optionFields`. Definitions, schedules, chains, the outbox and the test helpers all use that table.
+// `EnqueueOptions` and to `optionFields`. Definitions, schedules, the outbox and the test helpers all use that table.
 import { create } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import {
   AgentConfigSchema,
-  type Chain,
-  ChainSchema,
   type EnqueueRequest,
-  JobEndingSchema,
   type JobOptions,
   JobOptionsSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
@@ -63,8 +60,6 @@ export interface EnqueueOptions {
   callbackUrl?: string;
   /** Records you as the job's creator. The server accepts only your own `callerId`. Default: none. */
   creator?: string;
-  /** Imports a job that another system has already processed. It is stored with this outcome, and never runs. */
-  ending?: { state: "completed" | "dead" | "cancelled"; result?: unknown; error?: string; attempts?: number };
   /** How many times the job is tried, including the first attempt, before it is dead. At most 1,000,000. Default: 3. */
   maxAttempts?: number;
   /**
@@ -110,11 +105,6 @@ export interface EnqueueOptions {
    */
   agent?: AgentLimits;
   /**
-   * Makes this job the first step of a chain. The server enqueues each further step when the previous step has
-   * completed.
-   */
-  chain?: ChainOptions;
-  /**
    * The IDs of up to 1,000 jobs that must complete before this job can run. If one of them does not exist, the call
    * rejects with `NOT_FOUND`.
    */
@@ -136,16 +126,6 @@ export interface AgentLimits {
    * limit.
    */
   iterationTimeoutMs?: number;
-}
-
-/** The jobs that follow the first step of a chain. */
-export interface ChainOptions {
-  /** The steps after the first. Their payloads must be objects, to which the server adds `previous_job_id` and `previous_result`. */
-  then: readonly FollowUp[];
-  /** A job to enqueue if a step is dead. The server adds `failed_job_id`, `failed_step` and `error` to its payload. */
-  onFailure?: FollowUp;
-  /** A job to enqueue after the last step has completed, or after a step has left the chain with `exitChain`. */
-  onExit?: FollowUp;
 }
 
 /** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
@@ -187,9 +167,6 @@ const optionFields = {
   idempotencyKey: option("idempotencyKey", checkedKey),
   callbackUrl: option("callbackUrl", checkedText),
   creator: option("creator", checkedText),
-  ending: option("ending", encodeEnding, ({ state, resultJson, error, attempts }) =>
-    defined({ state, result: parseJson(resultJson), error: error || undefined, attempts: attempts || undefined }),
-  ),
   maxAttempts: option("maxRetries", attemptCount, (count) => count),
   backoff: option(
     "retryBackoff",
@@ -215,7 +192,6 @@ const optionFields = {
       iterationTimeoutMs: parseDurationMs(iterationTimeout),
     }),
   ),
-  chain: option("chain", encodeChain, decodeChain),
   dependsOn: option(
     "dependsOn",
     (ids: readonly string[], name) => checkedList(name, ids).map((id) => checkedText(id, name)),
@@ -237,7 +213,7 @@ export const enqueueOptionNames = mapValues(fieldsByOption, () => true) as Optio
 const jobOptionNames = { ...enqueueOptionNames, requestId: true } as const;
 export const jobFieldNames = { job: true, payload: true, options: true } as const;
 
-/** The options that a chain step or a batch callback can have. */
+/** The options that a batch callback can have. */
 export type FollowUpOptions = {
   [Name in keyof EnqueueOptions as OptionFields[Name]["field"] extends keyof JobOptions
     ? Name
@@ -271,7 +247,6 @@ export function enqueueRequest(
       (request as Record<Field, unknown>)[mapping.field] = mapping.encode(value, name);
   }
   if ((options.backoffBaseMs ?? 0) > serverBackoffMaxMs) request.retryMaxDelay ||= "0s";
-  if (request.chain) request.chain.steps[0].queue = request.queue;
   if (request.flow) checkMerge(request, options);
   return request;
 }
@@ -282,17 +257,7 @@ export function collectsItems(job: AnyJob): boolean {
 }
 
 /** The options that only make sense for a job of its own, and would be lost when a request is merged into another job. */
-const unmergeable = [
-  "uniqueKey",
-  "dependsOn",
-  "batchId",
-  "chain",
-  "agent",
-  "scheduledAt",
-  "callbackUrl",
-  "creator",
-  "ending",
-] as const;
+const unmergeable = ["uniqueKey", "dependsOn", "batchId", "agent", "scheduledAt", "callbackUrl", "creator"] as const;
 
 /** The server checks this too, but a job in an outbox would reach it only after the transaction has committed. */
 function checkMerge(request: EnqueueRequest, options: EnqueueOptions): void {
@@ -327,56 +292,25 @@ function withDefaults<Options extends EnqueueOptions>(job: AnyJob, payload: unkn
   return options;
 }
 
-/** Converts a job that the server enqueues later, which is a chain step or a batch callback. */
+/** Converts the callback of a batch. */
 export function encodeFollowUp(followUp: FollowUp): { queue: string; payloadJson: string; options: JobOptions } {
-  checkOptions("a chain step or a batch callback", followUp, jobFieldNames);
+  checkOptions("a batch callback", followUp, jobFieldNames);
   const { job, payload, options: own = {} } = followUp;
   const request = enqueueRequest(job, payload, own);
   const names = Object.keys(defined(withDefaults(job, payload, own)));
   const unsupported = names.find((name) => !(fieldsByOption[name]?.field in JobOptionsSchema.field));
   if (unsupported)
     throw new RangeError(
-      `Job "${request.queue}" has the option ${unsupported}, which a chain step or a batch callback cannot have. Use a definition without that option.`,
+      `Job "${request.queue}" has the option ${unsupported}, which a batch callback cannot have. Use a definition without that option.`,
     );
   const mode = mergingMode(request.flow);
   if (mode)
     throw new RangeError(
-      `Job "${request.queue}" has the sequence mode "${mode}", which a chain step or a batch callback cannot have. Use the mode "append" or "cancel".`,
+      `Job "${request.queue}" has the sequence mode "${mode}", which a batch callback cannot have. Use the mode "append" or "cancel".`,
     );
   const fields = JobOptionsSchema.fields.map(({ localName }) => [localName, request[localName as Field]]);
   const options = create(JobOptionsSchema, Object.fromEntries(fields));
   return { queue: request.queue, payloadJson: request.payloadJson, options };
-}
-
-function encodeChain(chain: ChainOptions): Chain {
-  // biome-ignore lint/suspicious/noThenProperty: it names an option and is never awaited
-  checkOptions("chain", chain, { then: true, onFailure: true, onExit: true });
-  const { then, onFailure, onExit } = chain;
-  if (then.length === 0) throw new RangeError("Invalid chain: `then` must have at least one step.");
-  return create(ChainSchema, {
-    steps: [{}, ...then.map((step, i) => encodeChainStep(`then[${i}]`, step))], // The first step stands for the job itself.
-    onFailure: onFailure && encodeChainStep("onFailure", onFailure),
-    onExit: onExit && encodeChainStep("onExit", onExit),
-  });
-}
-
-function encodeChainStep(name: string, followUp: FollowUp) {
-  const step = encodeFollowUp(followUp);
-  if (["", "null"].includes(step.payloadJson) || step.payloadJson.startsWith("{")) return step;
-  throw new TypeError(`Invalid chain.${name}.payload: use an object, because the server adds fields to it.`);
-}
-
-function decodeChain({ steps, onFailure, onExit }: Chain): ChainOptions {
-  const step = ({ queue, payloadJson, options }: Chain["steps"][number]): FollowUp => {
-    const own = options ? decodeOptions(options) : {};
-    return defined({
-      job: queue,
-      payload: parseJson(payloadJson),
-      options: Object.keys(own).length > 0 ? own : undefined,
-    });
-  };
-  const then = steps.slice(1).map(step);
-  return defined({ then, onFailure: onFailure && step(onFailure), onExit: onExit && step(onExit) });
 }
 
 function encodeAgent(limits: AgentLimits) {
@@ -384,11 +318,6 @@ function encodeAgent(limits: AgentLimits) {
   const { maxIterations, maxCostUsd, iterationTimeoutMs } = limits;
   const iterationTimeout = iterationTimeoutMs === undefined ? "" : `${Math.ceil(iterationTimeoutMs)}ms`;
   return create(AgentConfigSchema, { maxIterations, maxCostUsd, iterationTimeout });
-}
-
-function encodeEnding(ending: NonNullable<EnqueueOptions["ending"]>) {
-  checkOptions("ending", ending, { state: true, result: true, error: true, attempts: true });
-  return create(JobEndingSchema, { ...ending, resultJson: jsonText(ending.result, "result") });
 }
 
 /** The server reads 0 as no limit, which is the opposite of what a caller would mean by it. */

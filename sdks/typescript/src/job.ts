@@ -70,28 +70,18 @@ export type JobId<Result = unknown> = string & { readonly resultType?: Result };
 declare const checkedPayload: unique symbol;
 
 /**
- * A job that the server adds later: a step of a chain, or the callback of a batch. Write it as an object if `job` is the name
- * of a queue. For a job definition, use `followUp`, which checks the type of the payload.
+ * The callback of a batch, which the server enqueues later. Write it as an object if `job` is the name of a queue. For a job
+ * definition, use `followUp`, which checks the type of the payload.
  */
 export type FollowUp = { payload?: unknown; options?: FollowUpOptions } & (
   | { job: string }
   | { job: AnyJob; readonly [checkedPayload]: true }
 );
 
-type AddedByChain = "previous_job_id" | "previous_result" | "failed_job_id" | "failed_step" | "error";
-type OwnPayload<Payload> = Payload extends object
-  ? keyof Payload & AddedByChain extends never
-    ? Payload
-    : Omit<Payload, AddedByChain> & Partial<Payload>
-  : Payload;
-
-/**
- * Makes a step of a chain or the callback of a batch from a job definition. The job gets the definition's options. You can
- * leave out the fields of the payload that a chain adds, such as `previous_result`.
- */
+/** Makes the callback of a batch from a job definition. The job gets the definition's options. */
 export function followUp<Payload>(
   job: JobDefinition<Payload, unknown, unknown>,
-  payload: NoInfer<OwnPayload<Payload>>,
+  payload: NoInfer<Payload>,
   options?: FollowUpOptions,
 ): FollowUp {
   return { job, payload, options } as FollowUp;

@@ -15,7 +15,6 @@ const finalCodes = new Set(["invalid_argument", "permission_denied", "unimplemen
 export async function watchLeases({ client, keeper, options, handlings }: WorkerParts, signal: AbortSignal) {
   const { workerId, waitMs } = options;
   if (workerId === "") return;
-  let isSupported = false;
   let revision = 0n;
   let frame: Frame | undefined;
   signal.addEventListener("abort", () => frame?.cancel());
@@ -24,8 +23,6 @@ export async function watchLeases({ client, keeper, options, handlings }: Worker
     if (signal.aborted) return;
     if (!keeper.holdsJobSince(performance.now() - slowMs)) continue;
     try {
-      isSupported ||= (await client.serverInfo({ signal })).features.includes("watch_leases");
-      if (!isSupported || signal.aborted) return;
       frame = new Frame({ workerId, queues: [...handlings.listed], waitMs: Math.ceil(waitMs), watchLeases: revision });
       frame.request.retryId = undefined; // it changes nothing, so the server need not remember it
       const { leaseRevision = revision } = await frame.send(client.routes);

@@ -19,7 +19,6 @@ test.each<[string, () => unknown]>([
   ['"timeZone" of the schedule of job "q"', () => defineJob("q", untyped({ schedule: [{ timeZone: "UTC" }] }))],
   ['"delay" of a job. Did you mean "delayMs"?', () => enqueue({ delay: 5 })],
   ['"maxCost" of agent. Did you mean "maxCostUsd"?', () => enqueue({ agent: { maxCost: 5 } })],
-  ['"onFail" of chain. Did you mean "onFailure"?', () => enqueue({ chain: { onFail: { job: "q" } } })],
   ['"opts" of an item', () => client.enqueueMany([untyped({ job: "q", payload: 1, opts: {} })])],
   ['"requestID" of enqueueMany', () => client.enqueueMany([], untyped({ requestID: "r" }))],
   ['"prio" of a job', () => client.enqueueBatch([], followUp(defineJob<number>("q"), 1, untyped({ prio: "high" })))],

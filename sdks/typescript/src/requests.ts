@@ -41,7 +41,7 @@ export async function callbackOf(callback: FollowUp | undefined) {
   return { callbackQueue: queue, callbackPayloadJson: payloadJson, callbackOptions: options };
 }
 
-/** Estimates the size of a job without a chain, in UTF-16 units. */
+/** Estimates the size of a job, in UTF-16 units. */
 export function textLengthOf({ payloadJson, checkpointJson, tagsJson, callbackUrl }: EnqueueRequest): number {
   return payloadJson.length + checkpointJson.length + tagsJson.length + callbackUrl.length;
 }
@@ -55,7 +55,6 @@ const enqueueStatus: Partial<Record<EnqueueOutcome, Enqueued["status"]>> = {
   [EnqueueOutcome.SCHEDULED]: "scheduled",
   [EnqueueOutcome.DUPLICATE]: "duplicate",
   [EnqueueOutcome.MERGED]: "merged",
-  [EnqueueOutcome.ENDED]: "ended",
 };
 
 /** Returns a random request ID. Its prefix tells the server that every retry has exactly the same bytes. */

@@ -62,7 +62,7 @@ export class Schedules extends SchedulesBase {
   ): Promise<{ id: string; replaced: boolean }> {
     checkOptions("a schedule", options, { ...scheduleOptionNames, ...changeOptionNames });
     const request = await scheduleRequest(name, cron, job, payload, options);
-    await this.caller.features.require([request.job], options);
+    await this.caller.checkServer(options);
     const { id, replaced } = await this.caller.change(options, (o, requestId) =>
       this.caller.stub(ScheduleService).putSchedule({ ...request, requestId }, o),
     );
@@ -74,8 +74,7 @@ export class Schedules extends SchedulesBase {
     request: { name: string; schedules: Awaited<ReturnType<typeof scheduleRequest>>[] },
     options: CallOptions,
   ): Promise<{ repeatAfterMs: number }> {
-    const jobs = request.schedules.map(({ job }) => job);
-    await this.caller.features.require(jobs, options);
+    await this.caller.checkServer(options);
     const declaration = { ...request, allowEmpty: true };
     return this.caller.read(options, (o) => this.caller.stub(ScheduleService).declareSchedules(declaration, o));
   }

@@ -11,7 +11,7 @@ import { leased, serving } from "./testing/fake-worker.js";
 async function node(name: string, methods: FakeServer["worker"] = {}, frame?: FakeServer["frame"]) {
   const port = await listen({
     frame: (one, signal) => frame?.(one, signal) ?? added(name),
-    worker: { getServerInfo: () => ({}), heartbeat: () => ({}), ...methods },
+    worker: { heartbeat: () => ({}), ...methods },
   });
   const proxy = await CuttingProxy.start({ host: "127.0.0.1", port });
   onTestFinished(() => proxy.end());
@@ -50,7 +50,7 @@ test("a slow call stays with a node that serves", async () => {
     {
       getServerInfo() {
         setTimeout(checked.open, 800); // the client would have left by then
-        return {};
+        return { features: ["flow"] };
       },
     },
     () => checked.promise.then(() => added("a")),

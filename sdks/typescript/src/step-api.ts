@@ -206,9 +206,9 @@ export interface Approval {
   note: string;
 }
 
-/** The options of a child job. A child is always a new job, so it cannot be deduplicated or join a batch or chain. */
+/** The options of a child job. A child is always a new job, so it cannot be deduplicated or join a batch. */
 export interface ChildOptions<Result = unknown, Payload = unknown>
-  extends Omit<EnqueueOptions, "uniqueKey" | "idempotencyKey" | "dependsOn" | "chain" | "batchId" | "parentId"> {
+  extends Omit<EnqueueOptions, "uniqueKey" | "idempotencyKey" | "dependsOn" | "batchId" | "parentId"> {
   /**
    * Reverses the child's work if this job fails for good or is cancelled, like the `undo` of a step. It runs once for each
    * child, after that child has finished, unless the child has rolled back with its own undos. So if the child's step voids

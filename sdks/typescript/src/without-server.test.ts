@@ -69,7 +69,6 @@ test("recorder: remembers jobs; what needs a server is refused", async () => {
 });
 
 test("recorder: has the options as they were given, and no others", async () => {
-  const then = [{ job: "second", payload: { n: 2 } }];
   const all: Required<Omit<EnqueueOptions, "scheduledAt">> = {
     ...{ traceparent: "00-1-2-01", priority: "high", uniqueKey: "key", uniquePeriodSeconds: 1, maxAttempts: 2 },
     ...{ backoff: "fixed", backoffBaseMs: 0, backoffMaxMs: 4, delayMs: 5, expireAfterMs: 6 },
@@ -78,9 +77,7 @@ test("recorder: has the options as they were given, and no others", async () => 
     creator: "caller_1",
     flow: { group: "g", limits: { a: { key: "k", cost: 2 }, b: {} }, sequence: { key: "s", holdOnFailure: true } },
     timeLimitMs: 12,
-    ending: { state: "dead", error: "no" },
     agent: { maxIterations: 9, maxCostUsd: 0.5, iterationTimeoutMs: 10 },
-    chain: { then, onFailure: { job: "failed" }, onExit: { job: "ended" } },
   };
   const given = [all, { scheduledAt: new Date(11), backoffMaxMs: Number.POSITIVE_INFINITY }, {}];
   const client = recorder();

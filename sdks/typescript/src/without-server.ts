@@ -38,7 +38,7 @@ export interface Added {
   queue: string;
   /** The payload as a worker would receive it, after a round trip through JSON. */
   payload: unknown;
-  /** The options that were set in the call or in the job's definition. In a chain step, `job` is the queue's name. */
+  /** The options that were set in the call or in the job's definition. */
   options: EnqueueOptions;
 }
 

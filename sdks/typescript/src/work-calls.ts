@@ -6,7 +6,7 @@ import type { CallOptions, ChangeOptions, Enqueued, FetchOptions, LeaseOptions }
 import { type CommitOptions, type Committed, commitRequest } from "./commit.js";
 import { Connection } from "./connection.js";
 import { checkedDelayMs, checkedQueue } from "./conversions.js";
-import { CorvoError, toCorvoError } from "./errors.js";
+import { CorvoError, emptyResponse, toCorvoError } from "./errors.js";
 import { FetchedJob, type HeartbeatResult, heartbeatResult, type WorkerFacts } from "./fetched-job.js";
 import type { FollowUp, JobDefinition } from "./job.js";
 import { type EnqueueOptions, enqueueOptionNames, enqueueRequest } from "./job-options.js";
@@ -15,7 +15,6 @@ import { encodeReports, type LimitReportOptions } from "./limit-reports.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "./message-size.js";
 import { callOptionNames, changeOptionNames, checkOptions, type OptionNames } from "./option-names.js";
 import { callbackOf, checked, checkedRequests, enqueuedAs, newRequestId, textLengthOf } from "./requests.js";
-import { mayNeedFeatures } from "./server-features.js";
 import { activeTraceparent, isTracing } from "./trace.js";
 import { serverTimeoutMs } from "./transport-options.js";
 import type { Artifact } from "./types.gen.js";
@@ -81,12 +80,17 @@ export class WorkCalls extends Connection {
     const checking = checked(job, request);
     if (checking) await checking;
     if (isTracing()) traced([request]);
-    if (mayNeedFeatures(request)) await this.caller.features.require([request], options);
+    const { signal } = options;
+    const timeoutMs = this.serverCheck.isDone
+      ? this.limitMs(options.timeoutMs)
+      : await this.caller.checkServer(options);
     if (this.enqueuer && canShareFrame(request))
-      return (await this.enqueuer.add(request, this.limitMs(options.timeoutMs), options.signal)) as Enqueued<Result>;
+      return (await this.enqueuer.add(request, timeoutMs, signal)) as Enqueued<Result>;
     await this.messagesOf([request], options);
     request.requestId = options.requestId ?? newRequestId();
-    const answer = await this.repeat(options, (o) => this.rpc.worker.enqueue(request, o).then(this.withIds));
+    const answer = await this.repeat({ signal, timeoutMs }, (o) =>
+      this.rpc.worker.enqueue(request, o).then(this.withIds),
+    );
     const status = answer.status as Enqueued["status"];
     return { id: answer.jobId, status, duplicate: answer.uniqueExisting, merged: status === "merged" };
   }
@@ -118,7 +122,7 @@ export class WorkCalls extends Connection {
     checkOptions("enqueueBatch", options, changeOptionNames);
     const messages = await this.messagesOf(traced(await checkedRequests(jobs)), options);
     const batch = await callbackOf(callback);
-    await this.caller.features.require([batch.callbackOptions], options);
+    await this.caller.checkServer(options);
     const requestId = options.requestId ?? newRequestId();
     if (messages.length === 1) {
       const answer = await this.repeat(options, (o) =>
@@ -137,21 +141,17 @@ export class WorkCalls extends Connection {
     return { batchId, jobs: added };
   }
 
-  /** An empty body is a valid message, so a response that a proxy has cut off could pass for a success. */
   private readonly withIds = <Response extends { jobId: string } | { jobIds: string[] }>(
     response: Response,
   ): Response => {
     if (("jobId" in response ? response.jobId : response.jobIds).length > 0 || this.options.isDryRun) return response;
-    throw new CorvoError("The server's response is empty. A proxy may have cut it off.", {
-      code: "unavailable",
-      reason: "UNAVAILABLE",
-    });
+    throw emptyResponse();
   };
 
-  /** Splits jobs into messages. Rejects if a job is too large for the server, or has an option that it does not support. */
+  /** Splits jobs into messages. Rejects if the server is too old, or if a job is too large for it. */
   private async messagesOf(jobs: readonly EnqueueRequest[], options: CallOptions): Promise<EnqueueRequest[][]> {
     if (jobs.length === 0) return [];
-    await this.caller.features.require(jobs, options);
+    await this.caller.checkServer(options);
     return jobMessages(jobs, async () =>
       Number((await this.repeat(options, (o) => this.rpc.worker.getServerInfo({}, o))).payloadBytesMax),
     );
@@ -470,8 +470,6 @@ function enqueuedOf({ jobIds, outcomes }: { jobIds: string[]; outcomes: EnqueueO
  * the whole frame. The other exceptions may be large, or have values that only the general encoder checks.
  */
 function canShareFrame(request: EnqueueRequest): boolean {
-  const { requestId, dependsOn, chain, agent, ending } = request;
-  return (
-    requestId === "" && dependsOn.length === 0 && !chain && !agent && !ending && textLengthOf(request) <= 256 * 1024
-  );
+  const { requestId, dependsOn, agent } = request;
+  return requestId === "" && dependsOn.length === 0 && !agent && textLengthOf(request) <= 256 * 1024;
 }

@@ -49,9 +49,9 @@ export async function producers(client: CorvoClient): Promise<void> {
   (await client.finished(id)).result?.file.toUpperCase();
   // @ts-expect-error: a plain ID says nothing about the result
   (await client.finished("job_1")).result?.file;
-  const publish = defineJob<{ site: string; previous_result: { file: string } }>("publish");
-  const then = [followUp(publish, { site: "a" }), followUp(beat, undefined), { job: "anything" }];
-  await client.enqueue(resize, { width: 64 }, { chain: { then } });
+  const publish = defineJob<{ site: string }>("publish");
+  for (const callback of [followUp(publish, { site: "a" }), followUp(beat, undefined), { job: "anything" }])
+    await client.enqueueBatch([], callback);
   // @ts-expect-error: not its payload
   followUp(publish, {});
   // @ts-expect-error: a definition needs followUp, which checks the payload

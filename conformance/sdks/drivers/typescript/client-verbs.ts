@@ -22,20 +22,13 @@ export function clientOf({ client = "main" }: Args): CorvoClient {
   return found;
 }
 
-/** Options of a job: times are dates in this SDK, and steps of chains name a job. */
+/** Options of a job: times are dates in this SDK. */
 export function optionsOf(options: Args = {}): EnqueueOptions & { requestId?: string } {
-  const { scheduledAt, chain, ...others } = options;
-  return {
-    ...others,
-    ...(scheduledAt && { scheduledAt: new Date(scheduledAt) }),
-    ...(chain && {
-      // biome-ignore lint/suspicious/noThenProperty: the SDK's name for the steps of a chain; it is never awaited
-      chain: { then: chain.then.map(later), onFailure: later(chain.onFailure), onExit: later(chain.onExit) },
-    }),
-  };
+  const { scheduledAt, ...others } = options;
+  return { ...others, ...(scheduledAt && { scheduledAt: new Date(scheduledAt) }) };
 }
 
-/** A step of a chain, or the callback of a batch. */
+/** The callback of a batch. */
 function later(one: Args | undefined): FollowUp | undefined {
   if (!one?.defined) return one && { job: one.queue as string, payload: one.payload };
   return followUp(defineJob<unknown>(one.queue, optionsOf(one.defined)), one.payload);

@@ -31,7 +31,8 @@ function routesOf(server: FakeServer): (router: ConnectRouter) => void {
   return ({ rpc, service }) => {
     service(StepService, server.steps ?? {});
     rpc(frameMethod, (frame, { signal }) => server.frame(frame, signal));
-    for (const [name, method] of Object.entries(server.worker ?? {}))
+    const worker = { getServerInfo: () => ({ features: ["flow"] }), ...server.worker };
+    for (const [name, method] of Object.entries(worker))
       rpc(WorkerService.method[name as "ack"], method as () => object);
   };
 }
