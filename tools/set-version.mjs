@@ -16,7 +16,7 @@ const places = [
   ["go.mod", inGo],
   ["sdks/go/transport.go", /(sdkVersion = ")\d[^"]*/g],
   ["sdks/python/src/corvo/connection.py", /(SDK_VERSION = ")\d[^"]*/g],
-  ["sdks/typescript/src/transport-options.ts", /(sdkVersion = ")\d[^"]*/g],
+  ["sdks/typescript/src/transport/transport-options.ts", /(sdkVersion = ")\d[^"]*/g],
   ["packages/protocol/src/formats.ts", /(corvoVersion = ")\d[^"]*/g],
   ["server/src/util/version.ts", /(Version = ")\d[^"]*/g],
   ["deploy/helm/corvo/Chart.yaml", /(ersion: "?)\d[^"\n]*/g],

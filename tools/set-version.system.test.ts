@@ -14,7 +14,7 @@ test("another version reaches packages for each registry, the server and the Hel
     expect.arrayContaining([
       "package-lock.json",
       "sdks/typescript/package.json",
-      "sdks/typescript/src/transport-options.ts",
+      "sdks/typescript/src/transport/transport-options.ts",
       "sdks/go/go.mod",
       "sdks/go/transport.go",
       "sdks/python/src/corvo/connection.py",

@@ -17,7 +17,7 @@ const options = {
 };
 
 // A thread loads its own copy of every module, so it gets one file with only what it needs.
-await build({ ...options, entryPoints: [`${dist}/heartbeat-thread.js`], minify: true });
+await build({ ...options, entryPoints: [`${dist}/worker/heartbeat-thread.js`], minify: true });
 
 // The entries share their classes, so what they have in common is in files of its own. package.json names them for Node only.
 for (const name of readdirSync(dist)) if (name.startsWith("shared-")) rmSync(`${dist}/${name}`);
@@ -53,7 +53,7 @@ for (const [format, extension] of Object.entries({ esm: ".mjs", cjs: ".cjs" })) 
     outExtension: { ".js": extension },
     entryPoints: [`${dist}/ai.js`, `${dist}/nestjs.js`],
     packages: "external",
-    plugins: [{ name: "main entry", setup: ({ onResolve }) => onResolve({ filter: /^\.\/index\.js$/ }, mainEntry) }],
+    plugins: [{ name: "main entry", setup: ({ onResolve }) => onResolve({ filter: /^\.\.?\/index\.js$/ }, mainEntry) }],
   });
 }
 

@@ -8,7 +8,7 @@ import { root } from "../lib.mjs";
 import { listFiles } from "./stage.mjs";
 
 /** Where a package keeps the declarations of `@corvo/gen`. */
-export const generatedFolder = "dist/gen";
+export const generatedFolder = "dist/protos";
 
 /** Copies the declarations in a folder of the checkout, and points their imports of `@corvo/gen` to `generatedFolder`. */
 export function copyDeclarations({ write }, from, to) {

@@ -1,10 +1,10 @@
 // The entry point `@corvo/sdk/ai`, which runs the agents of Vercel's AI SDK as durable steps.
 import * as ai from "ai";
-import { type DurableOptions, scopes } from "./ai-run.js";
-import { durableFunctions } from "./ai-settings.js";
+import { type DurableOptions, scopes } from "./ai/run.js";
+import { durableFunctions } from "./ai/settings.js";
 import type { JobContext, StepRun } from "./index.js";
 
-export type { DurableOptions } from "./ai-run.js";
+export type { DurableOptions } from "./ai/run.js";
 
 /**
  * The AI SDK's functions, with their usual options and results. Each call of a model or a tool is a step. They fail with

@@ -4,8 +4,8 @@ import { randomUUID } from "node:crypto";
 import type { DynamicModule, FactoryProvider } from "@nestjs/common";
 import { ModulesContainer } from "@nestjs/core";
 import { CorvoClient, connect } from "./index.js";
-import { findDecoratedMethods } from "./nestjs-discovery.js";
-import { type CorvoModuleOptions, CorvoWorkers } from "./nestjs-workers.js";
+import { findDecoratedMethods } from "./nestjs/discovery.js";
+import { type CorvoModuleOptions, CorvoWorkers } from "./nestjs/workers.js";
 
 export {
   JobHandler,
@@ -13,8 +13,8 @@ export {
   OnWorkerEvent,
   type PayloadOf,
   type WorkerEventOf,
-} from "./nestjs-decorators.js";
-export { type CorvoModuleOptions, type CorvoWorkerOptions, CorvoWorkers } from "./nestjs-workers.js";
+} from "./nestjs/decorators.js";
+export { type CorvoModuleOptions, type CorvoWorkerOptions, CorvoWorkers } from "./nestjs/workers.js";
 
 /** The options of `CorvoModule.forRootAsync`. */
 export interface CorvoModuleAsyncOptions {

@@ -1,12 +1,12 @@
 // The entry point of the package for browsers and edge runtimes.
 import { createConnectTransport } from "@connectrpc/connect-web";
-import { CorvoClient } from "./client.js";
-import type { RetryOptions } from "./client-options.js";
-import { retryOptionNames } from "./connection.js";
-import { checkOptions, type OptionNames } from "./option-names.js";
-import { baseUrlOf, type Credentials, credentialNames, Identity, identify } from "./transport-options.js";
+import { CorvoClient } from "./client/client.js";
+import type { RetryOptions } from "./client/client-options.js";
+import { retryOptionNames } from "./client/connection.js";
+import { checkOptions, type OptionNames } from "./core/option-names.js";
+import { baseUrlOf, type Credentials, credentialNames, Identity, identify } from "./transport/transport-options.js";
 
-export * from "./common-exports.js";
+export * from "./client/common-exports.js";
 
 /** The options of `connectWeb`. */
 export interface ConnectWebOptions extends Credentials, RetryOptions {

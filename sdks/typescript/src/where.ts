@@ -1,10 +1,10 @@
 // Parses search conditions that people type, such as `age>1d`, into a job filter. This is the entry point
 // `@corvo/sdk/where`, which also has other helpers that the CLI and the dashboard share. The published package leaves it out.
-import { parseDurationMs, parsePeriodMs, periodText } from "./duration.js";
-import { closest } from "./similar.js";
+import { parseDurationMs, parsePeriodMs, periodText } from "./core/duration.js";
+import { closest } from "./core/similar.js";
 
-export { retentionLosses } from "./retention-losses.js";
-export { parseSize, sizeText } from "./size.js";
+export { retentionLosses } from "./core/retention-losses.js";
+export { parseSize, sizeText } from "./core/size.js";
 export { closest, parseDurationMs, parsePeriodMs, periodText };
 
 /** An invalid search condition. `message` says what is wrong, and `hint` says what to write instead. */
@@ -255,4 +255,4 @@ function knownWord(what: string, given: string, words: readonly string[]): strin
   throw new WhereError(`unknown ${what} "${given}"`, meant ? `did you mean ${meant}? ${choices}` : choices);
 }
 
-export { matchesPattern, shortQueueList } from "./queue-pattern.js";
+export { matchesPattern, shortQueueList } from "./core/queue-pattern.js";

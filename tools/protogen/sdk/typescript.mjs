@@ -57,26 +57,26 @@ export function typescriptFiles(model) {
   const shared = {
     '"@bufbuild/protobuf"': ["create", "type MessageInitShape"],
     '"@bufbuild/protobuf/wkt"': ["timestampDate", "timestampFromDate"],
-    '"./client-options.js"': ["type CallOptions", "type ChangeOptions"],
+    '"../client/client-options.js"': ["type CallOptions", "type ChangeOptions"],
     '"./job-ref.js"': ["type JobRef", "jobRefText"],
-    '"./json.js"': ["jsonText"],
-    '"./option-names.js"': ["callOptionNames", "changeOptionNames", "checkOptions"],
+    '"../core/json.js"': ["jsonText"],
+    '"../core/option-names.js"': ["callOptionNames", "changeOptionNames", "checkOptions"],
   };
   const typeImports = {
     '"./types.gen.js"': ["Page", ...typeNames, ...calls.map((call) => call.optionsType)].map((name) => `type ${name}`),
   };
   const callImports = {
-    '"./connection.js"': ["type Caller"],
+    '"../client/connection.js"': ["type Caller"],
     '"./converters.gen.js"': model.types.flatMap(({ name }) => [`decode${name}`, `encode${name}`]),
-    '"./work-calls.js"': ["WorkCalls"],
+    '"../client/work-calls.js"': ["WorkCalls"],
   };
   const { everyday, administrative } = splitByAudience(model);
   return {
-    "sdks/typescript/src/everyday-types.gen.ts": typeExports(everyday, "Page"),
-    "sdks/typescript/src/admin-types.gen.ts": typeExports(administrative),
-    "sdks/typescript/src/types.gen.ts": withImports(types, shared),
-    "sdks/typescript/src/converters.gen.ts": withImports(converters, { ...shared, ...typeImports }),
-    "sdks/typescript/src/calls.gen.ts": withImports(classes, { ...shared, ...typeImports, ...callImports }),
+    "sdks/typescript/src/gen/everyday-types.gen.ts": typeExports(everyday, "Page"),
+    "sdks/typescript/src/gen/admin-types.gen.ts": typeExports(administrative),
+    "sdks/typescript/src/gen/types.gen.ts": withImports(types, shared),
+    "sdks/typescript/src/gen/converters.gen.ts": withImports(converters, { ...shared, ...typeImports }),
+    "sdks/typescript/src/gen/calls.gen.ts": withImports(classes, { ...shared, ...typeImports, ...callImports }),
   };
 }
 

@@ -7,8 +7,8 @@ import { MockLanguageModelV3 } from "ai-6/test";
 import { createOpenAICompatible as createOpenAICompatible2 } from "openai-compatible-2";
 import { afterAll, onTestFinished } from "vitest";
 import { serveInRealTime } from "../../../../server/test/harness.js";
+import { durableFunctions } from "../ai/settings.js";
 import type { Durable, DurableOptions } from "../ai.js";
-import { durableFunctions } from "../ai-settings.js";
 import { connect, type JobContext, type OutputEntry, Worker } from "../index.js";
 
 /** The tests are written with the types of version 7. */

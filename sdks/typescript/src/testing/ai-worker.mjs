@@ -1,4 +1,4 @@
-// A worker with a streaming agent, for ai-provider.system.test.ts. It loads the built SDK, and its arguments are the
+// A worker with a streaming agent, for ai/provider.system.test.ts. It loads the built SDK, and its arguments are the
 // packages of the AI SDK and of its provider, the queue, and the URL of the fake provider, which also serves the tools.
 import { registerHooks } from "node:module";
 

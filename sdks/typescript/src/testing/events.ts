@@ -1,4 +1,4 @@
-import type { Worker, WorkerEvent, WorkerOptions } from "../worker.js";
+import type { Worker, WorkerEvent, WorkerOptions } from "../worker/worker.js";
 
 type Named<T extends WorkerEvent["type"]> = Extract<WorkerEvent, { type: T }>;
 

@@ -11,12 +11,12 @@ import {
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { onTestFinished } from "vitest";
-import { CorvoClient } from "../client.js";
-import type { RetryOptions } from "../client-options.js";
-import { Enqueuer } from "../enqueuer.js";
-import type { FrameRoutes } from "../frames.js";
-import { frameMethod } from "../frames.js";
-import type { RetryPolicy } from "../retry.js";
+import { CorvoClient } from "../client/client.js";
+import type { RetryOptions } from "../client/client-options.js";
+import { Enqueuer } from "../client/enqueuer.js";
+import type { RetryPolicy } from "../core/retry.js";
+import type { FrameRoutes } from "../transport/frames.js";
+import { frameMethod } from "../transport/frames.js";
 
 export type Answer = MessageInitShape<typeof LifecycleStreamResponseSchema>;
 

@@ -1,0 +1,226 @@
+// One run of an AI SDK agent, which is one call of `generateText` or `streamText`. It names the run's steps, and takes
+// their errors past the AI SDK, which would otherwise show a suspension to the model as the error of a tool.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { createHash } from "node:crypto";
+import { type JobContext, outcome, StepFailed, type StepOptions, type StepRun, type Usage } from "../index.js";
+import { decode, encode } from "./values.js";
+
+/** The options of `durable`. */
+export interface DurableOptions {
+  /** Comes before the names of the steps, as in `research:model:1`. Runs that overlap in a job need different names. */
+  name?: string;
+  /** The most that one call of the model can cost, in US dollars. Each call first reserves this amount. Default: 0. */
+  reserveUsd?: number;
+  /**
+   * Returns the cost of one call of the model in US dollars. `inputTokens` includes the cached tokens. If you omit the
+   * function or it returns undefined, or if the provider reports no tokens, the call is charged `reserveUsd`.
+   */
+  price?: (usage: Required<Omit<Usage, "costUsd">>) => number | undefined;
+  /** How long a tool waits for its approval before the call is denied, in ms. The default and the maximum are 366 days. */
+  approvalTimeoutMs?: number;
+  /** Options for the steps of tools, by the tool's name. */
+  toolSteps?: Record<string, Pick<StepOptions, "reserveUsd" | "maxAttempts" | "timeoutMs">>;
+}
+
+/** The step in which a tool is running, and what its sub-agents share. */
+interface Scope {
+  job: JobContext;
+  step: StepRun;
+  reserveUsd: number;
+  /** What the sub-agents have spent, or have reserved for running calls. */
+  usedUsd: number;
+  /** The scope of the tool that has called this tool's agent, if that is a sub-agent. */
+  outer: Scope | undefined;
+  /** Aborted when the tool has ended. */
+  closed: AbortSignal;
+  /** How many sub-agents of each name have started. */
+  runs: Map<string, number>;
+  /** The reservations of the running calls that have not reported a cost yet. */
+  unpriced: Set<{ costUsd: number }>;
+}
+export const scopes = new AsyncLocalStorage<Scope>();
+
+/** How many runs of each name have started in this execution of the handler, and whether the latest is still going. */
+const runsOfJobs = new WeakMap<JobContext, Map<string, { count: number; isActive: boolean }>>();
+
+export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
+
+/** Returns an error that makes the job dead at once, because a retry would meet the same mistake. */
+export const mistake = (message: string) => outcome.discard({ cause: new TypeError(message) });
+
+export class Run {
+  /** The number of calls of the model so far. */
+  turn = 0;
+  /** The signal of the latest call of the model. It covers the run's `abortSignal` and `timeout`, but not a tool's timeout. */
+  signal: AbortSignal | undefined;
+  /** The name of the step for each tool call that the model has made, by the call's ID. */
+  readonly toolCalls = new Map<string, string>();
+  /** Rejects with the error that has ended the run. */
+  readonly failure: Promise<never>;
+  /** Set for a sub-agent. It runs inside the step of the tool that has called it, because steps cannot be nested. */
+  readonly outer;
+  private readonly prefix: string;
+  private readonly state = { count: 1, isActive: true };
+  private reject!: (error: unknown) => void;
+  private hasFailed = false;
+
+  static check(job: JobContext, options: DurableOptions): void {
+    function allow(where: string, given: object, names: string[]): void {
+      const unknown = Object.keys(given).find((name) => !names.includes(name));
+      if (unknown) throw new TypeError(`Unknown option "${unknown}" in ${where}: use ${names.join(", ")}.`);
+    }
+    if (typeof job?.step !== "function") throw new TypeError("Invalid job: pass your handler's second argument.");
+    allow("durable()", options, ["name", "reserveUsd", "price", "approvalTimeoutMs", "toolSteps"]);
+    for (const [tool, step] of Object.entries(options.toolSteps ?? {}))
+      allow(`toolSteps.${tool}`, step, ["reserveUsd", "maxAttempts", "timeoutMs"]);
+    if (options.price !== undefined && typeof options.price !== "function")
+      throw new TypeError("Invalid price: pass a function that returns a call's cost in US dollars.");
+  }
+
+  constructor(
+    readonly job: JobContext,
+    readonly options: DurableOptions,
+  ) {
+    this.failure = new Promise((_, reject) => (this.reject = reject));
+    this.failure.catch(() => {});
+    const scope = scopes.getStore();
+    this.outer = scope?.job === job ? scope : undefined;
+    if (this.outer && options.reserveUsd && !this.outer.reserveUsd)
+      throw mistake("A sub-agent cannot reserve money by itself. Set reserveUsd for its tool in the option toolSteps.");
+    const { name = "" } = options;
+    if (this.outer) {
+      this.state.count += this.outer.runs.get(name) ?? 0;
+      this.outer.runs.set(name, this.state.count);
+    } else {
+      const runs = runsOfJobs.get(job) ?? new Map();
+      if (runs.get(name)?.isActive)
+        throw mistake("Two runs of an agent overlap in this job. Give each its own name with durable(job, { name }).");
+      this.state.count += runs.get(name)?.count ?? 0;
+      runsOfJobs.set(job, runs.set(name, this.state));
+    }
+    this.prefix = this.state.count > 1 ? `${name || "run"}#${this.state.count}:` : name && `${name}:`;
+  }
+
+  readonly end = (): void => {
+    this.state.isActive = false;
+  };
+
+  /** Ends the run. The result never settles, so the AI SDK's loop stops without calling the application's callbacks. */
+  readonly fail = (error: unknown): Promise<never> => {
+    this.hasFailed = true;
+    this.end();
+    this.reject(hideSecrets(error));
+    return new Promise(() => {});
+  };
+
+  unlessFailed<T>(promise: Promise<T>): Promise<T> {
+    const raced = Promise.race([this.failure, promise]);
+    raced.catch(() => {}); // An application may read several of a result's promises, and await only the first.
+    return raced;
+  }
+
+  /** Returns a step's full name, which ends with a hash if it would be too long. */
+  nameOf(step: string): string {
+    const name = Buffer.from(this.prefix + step);
+    return name.length <= 255 ? `${name}` : `${name.subarray(0, 200)}~${sha256(`${name}`).slice(0, 32)}`;
+  }
+
+  /** Runs a step. `changed` says why a stored result does not fit the current code, which then fails with `STEP_CHANGED`. */
+  async step<T>(
+    name: string,
+    run: (step: StepRun) => Promise<T>,
+    options: StepOptions,
+    changed: (stored: T) => string | false = () => false,
+  ): Promise<T> {
+    if (this.hasFailed) return this.fail(undefined);
+    function validate(stored: unknown) {
+      const value = decode(stored) as T;
+      const message = changed(value);
+      return message ? { issues: [{ message }] } : { value };
+    }
+    const schema = { "~standard": { version: 1 as const, vendor: "corvo", validate } };
+    const encoded = async (step: StepRun) =>
+      encode(await run(step).catch((error) => Promise.reject(hideSecrets(error))));
+    try {
+      if (this.outer) return await this.inline(this.outer, name, run, options.reserveUsd);
+      return await this.job.step<T>(this.nameOf(name), encoded, { ...options, schema });
+    } catch (error) {
+      if (error instanceof StepFailed && error.reason === "TOO_LARGE")
+        error.message +=
+          ". Return a reference to a large result, limit the model's output, or raise the server's --max-payload-size.";
+      return this.fail(error);
+    }
+  }
+
+  /** Runs a tool in its own scope. Sub-agents that it leaves behind are stopped, and their running calls are charged. */
+  async scoped<T>(step: StepRun, reserveUsd: number | undefined, tool: () => T): Promise<Awaited<T>> {
+    const closing = new AbortController();
+    const scope: Scope = {
+      job: this.job,
+      step,
+      reserveUsd: reserveUsd ?? 0,
+      usedUsd: 0,
+      outer: this.outer,
+      closed: closing.signal,
+      runs: new Map(),
+      unpriced: new Set(),
+    };
+    try {
+      return await scopes.run(scope, tool);
+    } finally {
+      closing.abort(new Error("The tool that started this sub-agent has ended. Await the sub-agent in that tool."));
+      for (const reservation of scope.unpriced) step.usage(reservation);
+      scope.unpriced.clear();
+    }
+  }
+
+  /** Runs a sub-agent's call without recording it, and charges the outer step as the server would charge a step. */
+  private async inline<T>(scope: Scope, name: string, run: (step: StepRun) => Promise<T>, reserveUsd = 0) {
+    let payer = scope;
+    for (let one: Scope | undefined = scope; one; one = one.outer) {
+      one.closed.throwIfAborted();
+      if (!payer.reserveUsd && !reserveUsd) payer = one;
+    }
+    const leftUsd = payer.reserveUsd - payer.usedUsd;
+    const isUsedUp = payer.reserveUsd > 0 && leftUsd < 1e-9 && name.startsWith("model:");
+    if (isUsedUp || (reserveUsd > 0 && reserveUsd > leftUsd + 1e-9))
+      throw mistake(
+        `A sub-agent has used up the $${payer.reserveUsd} that its tool has reserved. Raise reserveUsd for that tool in the option toolSteps.`,
+      );
+    const { step: outer, closed, unpriced } = scope;
+    const reservation = { costUsd: reserveUsd };
+    scope.usedUsd += reserveUsd;
+    if (reserveUsd) unpriced.add(reservation);
+    function usage(used: Usage): void {
+      if (closed.aborted) return;
+      if (used.costUsd !== undefined) scope.usedUsd += used.costUsd - (unpriced.delete(reservation) ? reserveUsd : 0);
+      outer.usage(used);
+    }
+    const { log, write, data } = outer;
+    const signal = AbortSignal.any([outer.signal, closed]);
+    try {
+      return await run({ key: `${outer.key}/${this.nameOf(name)}`, signal, log, write, data, usage });
+    } catch (cause) {
+      closed.throwIfAborted();
+      throw outcome.retry({ cause });
+    } finally {
+      if (unpriced.delete(reservation)) outer.usage(reservation);
+    }
+  }
+}
+
+/** A job stores the fields of an error and of its causes, and the AI SDK's errors have the prompt and the headers. */
+function hideSecrets(error: unknown, depth = 0): unknown {
+  if (!(error instanceof Error) || depth > 8) return error;
+  for (const field of ["requestBodyValues", "responseHeaders", "prompt"])
+    if (field in error) Reflect.defineProperty(error, field, { enumerable: false });
+  const { cause, errors } = error as Partial<AggregateError>;
+  // This cause quotes all messages, whereas its own cause says only what is wrong with them.
+  if (error.name === "AI_InvalidPromptError" && cause instanceof Error && "value" in cause) error.cause = cause.cause;
+  for (const inner of [cause, errors].flat()) hideSecrets(inner, depth + 1);
+  return error;
+}
+
+/** Returns a signal that is aborted by the step, and by the AI SDK's own signal and timeouts. */
+export const signalOf = (step: StepRun, { abortSignal }: { abortSignal?: AbortSignal }): AbortSignal =>
+  abortSignal ? AbortSignal.any([step.signal, abortSignal]) : step.signal;

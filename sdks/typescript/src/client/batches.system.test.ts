@@ -1,0 +1,183 @@
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../../server/test/harness.js";
+import { connect } from "../index.js";
+
+let server: TestServer;
+let client: ReturnType<typeof connect>;
+beforeAll(async () => {
+  server = await serveInRealTime();
+  client = connect({ url: server.url });
+});
+afterAll(async () => {
+  client.close();
+  await server.stop();
+});
+
+/** Fetches the next job of a queue, which must be there. */
+async function take(queue: string) {
+  const [job] = await client.fetch([queue], { waitMs: 5_000 });
+  if (job === undefined) throw new Error(`no job in ${queue}`);
+  return job;
+}
+
+async function idsOf(items: AsyncIterable<{ id: string }>): Promise<string[]> {
+  const ids = [];
+  for await (const { id } of items) ids.push(id);
+  return ids;
+}
+
+test("a batch counts what becomes of its members and adds its callback once", async () => {
+  const { batchId, jobs } = await client.enqueueBatch(
+    [
+      { job: "sdk.resize", payload: { id: 1 } },
+      { job: "sdk.resize", payload: { id: 2 }, options: { maxAttempts: 1 } },
+      { job: "sdk.resize", payload: { id: 3 } },
+    ],
+    { job: "sdk.resized", payload: { album: 7 } },
+  );
+  expect(jobs.map(({ status }) => status)).toEqual(["pending", "pending", "pending"]);
+  expect(await client.batches.get(batchId)).toMatchObject({
+    id: batchId,
+    state: "running",
+    total: 3,
+    pending: 3,
+    callbackQueue: "sdk.resized",
+    callbackPayloadJson: '{"album":7}',
+    callbackJobId: "",
+    completedAt: undefined,
+  });
+  const [first, second] = [await take("sdk.resize"), await take("sdk.resize")];
+  await client.ack(first.id, { fence: first.fence });
+  expect(await client.fail(second.id, "boom", { fence: second.fence })).toMatchObject({ status: "dead" });
+  expect(await client.batches.get(batchId)).toMatchObject({ state: "running", pending: 1, succeeded: 1, failed: 1 });
+  expect(await client.fetch(["sdk.resized"], { waitMs: 0 })).toEqual([]);
+  await client.cancel(jobs[2].id);
+  const done = await client.batches.get(batchId);
+  expect(done).toMatchObject({
+    state: "completed",
+    total: 3,
+    pending: 0,
+    succeeded: 1,
+    failed: 1,
+    cancelled: 1,
+    deleted: 0,
+  });
+  expect(done.completedAt).toBeInstanceOf(Date);
+  const callback = await take("sdk.resized");
+  expect([callback.id, callback.payload]).toEqual([done.callbackJobId, { album: 7 }]);
+  expect(await client.fetch(["sdk.resized"], { waitMs: 0 })).toEqual([]);
+});
+
+test("an open batch takes members until it is sealed", async () => {
+  const batchId = await client.batches.create({ job: "sdk.all" });
+  const one = await client.enqueue("sdk.member", { n: 1 }, { batchId });
+  expect(await client.batches.get(batchId)).toMatchObject({ state: "open", total: 1, pending: 1 });
+  await client.cancel(one.id);
+  expect(await client.batches.get(batchId)).toMatchObject({ state: "open", cancelled: 1, callbackJobId: "" });
+  const callback = await client.batches.seal(batchId);
+  expect((await client.batches.get(batchId)).callbackJobId).toBe(callback);
+  await expect(client.enqueue("sdk.member", 2, { batchId })).rejects.toMatchObject({
+    field: "batch_id",
+    message: expect.stringContaining(`Batch "${batchId}" is sealed`),
+  });
+  // Sealing twice has the same effect as sealing once.
+  expect(await client.batches.seal(batchId)).toBe(callback);
+});
+
+test("batches are listed newest first, page by page", async () => {
+  const ids = [];
+  for (let i = 0; i < 3; i++) ids.push(await client.batches.create());
+  const open = await idsOf(client.batches.list({ state: "open", pageSize: 2 }));
+  expect(open.slice(0, 3)).toEqual(ids.reverse());
+  const { items, cursor } = await client.batches.listPage({ state: "open", pageSize: 2 });
+  expect(items.map(({ id }) => id)).toEqual(open.slice(0, 2));
+  expect(await idsOf(client.batches.list({ state: "open", cursor }))).toEqual(open.slice(2));
+  expect((await client.batches.listPage({ state: "open", cursor })).cursor).toBe("");
+  await expect(client.batches.list({ state: "bogus" as never }).next()).rejects.toMatchObject({ field: "state" });
+});
+
+test("a commit can end a chain that a client of Corvo 0.3 has created", async () => {
+  await client.rpc.worker.enqueue({
+    queue: "sdk.exits",
+    chain: { steps: [{ queue: "sdk.exits" }, { queue: "sdk.never" }] },
+  });
+  const { id } = await take("sdk.exits");
+  await client.commit(id, { exitChain: true });
+  expect(await client.batches.chain((await client.job(id)).chainId)).toMatchObject({
+    state: "exited",
+    step: 0,
+    steps: [
+      { queue: "sdk.exits", jobId: id },
+      { queue: "sdk.never", jobId: "" },
+    ],
+  });
+});
+
+test("a job waits for those that it depends on, says for whom, and for good when one is gone", async () => {
+  const [a, b] = [await client.enqueue("sdk.extract", 1), await client.enqueue("sdk.extract", 2)];
+  const report = await client.enqueue("sdk.report", {}, { dependsOn: [a.id, b.id, a.id] });
+  expect(await client.batches.dependencies(report.id)).toEqual({
+    dependsOn: [
+      { jobId: a.id, state: "pending", met: false, reason: `${a.id} is pending` },
+      { jobId: b.id, state: "pending", met: false, reason: `${b.id} is pending` },
+    ],
+    waiting: 2,
+    dependents: [],
+  });
+  expect((await client.batches.dependencies(a.id)).dependents).toEqual([report.id]);
+  await client.ack((await take("sdk.extract")).id);
+  expect(await client.fetch(["sdk.report"], { waitMs: 0 })).toEqual([]);
+  expect(await client.batches.dependencies(report.id)).toMatchObject({
+    waiting: 1,
+    dependsOn: [{ met: true, reason: "" }, { met: false }],
+  });
+  await client.ack((await take("sdk.extract")).id);
+  expect((await take("sdk.report")).id).toBe(report.id);
+
+  const gone = await client.enqueue("sdk.extract", 3);
+  const stuck = await client.enqueue("sdk.report", {}, { dependsOn: [gone.id] });
+  await client.delete(gone.id);
+  expect(await client.fetch(["sdk.report"], { waitMs: 0 })).toEqual([]);
+  expect((await client.batches.dependencies(stuck.id)).dependsOn).toMatchObject([{ state: "missing", met: false }]);
+});
+
+test("children are counted by what became of them", async () => {
+  const parent = await client.enqueue("sdk.album", {});
+  const kids = await client.enqueueMany(
+    [1, 2, 3].map((n) => ({ job: "sdk.photo", payload: n, options: { parentId: parent.id } })),
+  );
+  await client.ack((await take("sdk.photo")).id);
+  await client.cancel(kids[1].id);
+  const family = await client.batches.children(parent.id);
+  expect(family).toMatchObject({ total: 3, pending: 1, succeeded: 1, failed: 0, cancelled: 1, deleted: 0 });
+  expect(family.jobs.map((job) => [job.id, job.parentId, job.state])).toEqual(
+    [kids[2], kids[1], kids[0]].map(({ id }, i) => [id, parent.id, ["pending", "cancelled", "completed"][i]]),
+  );
+});
+
+test("what does not exist, or cannot be meant, is refused with a reason and its field", async () => {
+  const { batches } = client;
+  const calls: [call: () => Promise<unknown>, field: string][] = [
+    [() => batches.get("nope"), "batch_id"],
+    [() => batches.seal("nope"), "batch_id"],
+    [() => client.enqueue("q", 1, { batchId: "nope" }), "batch_id"],
+    [() => batches.chain("nope"), "chain_id"],
+    [() => batches.dependencies("nope"), "job_id"],
+  ];
+  for (const [call, field] of calls)
+    await expect(call()).rejects.toMatchObject({ code: "not_found", reason: "NOT_FOUND", field });
+  await expect(client.enqueue("q", 1, { dependsOn: ["nope"] })).rejects.toMatchObject({
+    reason: "INVALID_VALUE",
+    field: "depends_on[0]",
+  });
+});
+
+test("validateOnly looks at batches and changes nothing", async () => {
+  const before = await idsOf(client.batches.list());
+  await client.validateOnly().enqueueBatch([{ job: "sdk.looked", payload: 1 }], { job: "sdk.all" });
+  await client.validateOnly().batches.create();
+  expect(await idsOf(client.batches.list())).toEqual(before);
+  await expect(client.validateOnly().enqueue("q", 1, { batchId: "nope" })).rejects.toMatchObject({
+    reason: "NOT_FOUND",
+  });
+});

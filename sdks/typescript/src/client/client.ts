@@ -1,0 +1,381 @@
+// The client that applications use. It inherits the calls of producers and workers from work-calls.ts and the generated
+// administrative calls from calls.gen.ts, and adds the calls that stream or that combine several requests.
+
+import { eventTypes } from "@corvo/gen/corvo/event-types.js";
+import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
+import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import { CorvoError, reportDamaged, toCorvoError } from "../core/errors.js";
+import { jsonText } from "../core/json.js";
+import { callOptionNames, changeOptionNames, checkOptions } from "../core/option-names.js";
+import { checkedMs, jitteredMs, pause } from "../core/retry.js";
+import { ClientBase } from "../gen/calls.gen.js";
+import { checkedInteger, checkedList, checkedText, checkedType, checkedWord, notEmpty } from "../gen/conversions.js";
+import { decodeEvent, decodeJobInfo, decodeRestored } from "../gen/converters.gen.js";
+import { type JobRef, jobRefText } from "../gen/job-ref.js";
+import type { EventType, JobEvent, JobInfo, Restored } from "../gen/types.gen.js";
+import type { JobDefinition } from "../jobs/job.js";
+import type { EnqueueOptions } from "../jobs/job-options.js";
+import { decodeOutputEntry, decodeSteps, type JobSteps, type OutputEntry } from "../jobs/job-records.js";
+import { withMinIndex } from "../transport/min-index.js";
+import type { Connecting } from "../transport/node-transport.js";
+import { validating } from "../transport/validate-only.js";
+import { Access, Batches, Budgets } from "./call-groups.js";
+import type { CallOptions, ChangeOptions } from "./client-options.js";
+import { JobWaiters, resultOf } from "./finished.js";
+import { Schedules } from "./schedules.js";
+import { Search } from "./search.js";
+
+/** The options of `client.restore`. */
+export interface RestoreOptions {
+  /** The ID of the cluster that the backup must come from, as 32 hexadecimal digits. By default any backup is accepted. */
+  clusterId?: string;
+  /** Verifies the backup and returns its summary without restoring it. */
+  validateOnly?: boolean;
+}
+
+/** `jobs` reads this many jobs per request, because each can take 768 KiB with its payload, result and checkpoint. */
+const jobsPerCall = 100;
+
+/** Options for a client that borrows another client's connection. */
+const derived = { node: undefined, onClose: undefined };
+
+/**
+ * A client for the Corvo API. Create one with `connect` and share it across your application.
+ *
+ * The client retries failed requests, and a request ID ensures that each change takes effect only once. When a request
+ * finally fails, the call rejects with a `CorvoError`.
+ */
+export class CorvoClient extends ClientBase {
+  /** Searches for jobs, changes many jobs at once, and reports on errors and queue activity. */
+  readonly search = new Search(this.caller);
+  /** Creates and manages schedules, which enqueue jobs at recurring times. */
+  readonly schedules = new Schedules(this.caller);
+  /** Creates batches, and reads batches, chains, dependencies and child jobs. */
+  readonly batches = new Batches(this.caller);
+  /** Manages spending limits, and reports token usage and cost. */
+  readonly budgets = new Budgets(this.caller);
+  /** Manages API keys, roles and namespaces, and reads the audit log. */
+  readonly access = new Access(this.caller);
+  private waiters: JobWaiters | undefined;
+
+  /** @internal What a thread needs to open a connection of its own. */
+  get connecting(): Connecting | undefined {
+    return this.options.node?.connecting;
+  }
+
+  /**
+   * Returns a client for dry runs. Its calls reject with the same errors as real ones, but they change nothing and
+   * resolve with empty values. Only `search.bulk`, `clearQueue` and calls with a pattern count what they would change.
+   * Reads work as usual.
+   */
+  validateOnly(): CorvoClient {
+    return new CorvoClient({
+      ...this.options,
+      transport: validating(this.options.transport),
+      isDryRun: true,
+      ...derived,
+    });
+  }
+
+  /**
+   * Returns a client whose reads include every write up to this log index. Use it to read what another process has just
+   * written, with the index from the REST header `Corvo-Log-Index` or from a search's `logIndex`.
+   *
+   * A node that has not caught up after 5 seconds rejects the read with the reason `BEHIND`, and the client retries it.
+   */
+  atLeast(minIndex: number): CorvoClient {
+    return new CorvoClient({
+      ...this.options,
+      transport: withMinIndex(this.options.transport, BigInt(minIndex)),
+      ...derived,
+    });
+  }
+
+  /**
+   * Returns a job with its state, payload, result and errors. Rejects with the reason `NOT_FOUND` if the job does not
+   * exist.
+   */
+  async job<Result = unknown>(id: JobRef<Result>, options: CallOptions = {}): Promise<JobInfo<Result>> {
+    checkOptions("job", options, callOptionNames);
+    const jobId = jobRefText(id);
+    const { job } = await this.repeat(options, (call) => this.rpc.jobs.getJob({ jobId }, call));
+    if (!job) throw new CorvoError(`job "${jobId}" not found`, { code: "not_found", reason: "NOT_FOUND" });
+    return decodeJobInfo(job) as JobInfo<Result>;
+  }
+
+  /**
+   * Returns several jobs in the order of their IDs. Jobs that do not exist are left out. So are jobs that are damaged on the
+   * server's disk if you pass `onDamaged`, which receives their IDs. Otherwise they cause a `DATA_LOST` error.
+   */
+  async jobs(
+    ids: readonly JobRef[],
+    options: CallOptions & { onDamaged?: (jobId: string) => void } = {},
+  ): Promise<JobInfo[]> {
+    checkOptions("jobs", options, { ...callOptionNames, onDamaged: true });
+    const found: JobInfo[] = [];
+    for (let start = 0; start < ids.length; start += jobsPerCall) {
+      const jobIds = ids.slice(start, start + jobsPerCall).map(jobRefText);
+      const { jobs, damagedJobIds } = await this.repeat(options, (call) => this.rpc.jobs.bulkGetJobs({ jobIds }, call));
+      reportDamaged(damagedJobIds, options.onDamaged);
+      found.push(...jobs.map(decodeJobInfo));
+    }
+    return found;
+  }
+
+  /**
+   * Returns a held job to its queue with changes, and resets its attempts. Pass at least one of a new `payload` or
+   * `checkpoint` (each at most 256 KiB as JSON), or a `note` (at most 4 KiB) that the handler reads from
+   * `job.revisionNote`. If you replace the payload or checkpoint of a job with recorded steps, you must also pass
+   * `fromStep`, `fromStart` or `keepSteps`, and the job asks its questions again.
+   */
+  async revise(
+    id: JobRef,
+    revision: {
+      payload?: unknown;
+      checkpoint?: unknown;
+      note?: string;
+      /** The hold that you reviewed. The call rejects with `STALE_HOLD` if it has ended. Default: the job's first hold. */
+      holdId?: string;
+      /** Runs this step again, and all steps that followed it. */
+      fromStep?: string;
+      /** Runs all steps again. */
+      fromStart?: boolean;
+      /** Keeps the recorded steps, although they were computed from the old payload or checkpoint. */
+      keepSteps?: boolean;
+    } & ChangeOptions,
+  ): Promise<void> {
+    const names = {
+      payload: true,
+      checkpoint: true,
+      note: true,
+      holdId: true,
+      fromStep: true,
+      fromStart: true,
+      keepSteps: true,
+    } as const;
+    checkOptions("a revision", revision, { ...changeOptionNames, ...names });
+    const { holdId, fromStep, fromStart = false, keepSteps = false } = revision;
+    const request = {
+      jobId: jobRefText(id),
+      revise: true,
+      payloadJson: jsonText(revision.payload, "payload"),
+      checkpointJson: jsonText(revision.checkpoint, "checkpoint"),
+      note: revision.note,
+      holdId: holdId === undefined ? undefined : checkedText(notEmpty("holdId", holdId), "holdId"),
+      fromStep: fromStep === undefined ? undefined : checkedText(notEmpty("fromStep", fromStep), "fromStep"),
+      fromStart: checkedType("fromStart", fromStart, "boolean"),
+      keepSteps: checkedType("keepSteps", keepSteps, "boolean"),
+    };
+    await this.caller.change(revision, (call, requestId) => this.rpc.jobs.rejectJob({ ...request, requestId }, call));
+  }
+
+  /**
+   * Waits until a job is `completed`, `dead` or `cancelled`, and returns it with its `state`, `result` and `errors`. It
+   * keeps waiting through server outages. Many calls can wait at once, because they share one event stream.
+   *
+   * Rejects with the reason `NOT_FOUND` if the job does not exist or was deleted, and with `CANCELLED` if the signal is
+   * aborted or the client is closed.
+   */
+  async finished<Result = unknown>(
+    id: JobRef<Result>,
+    options: { signal?: AbortSignal } = {},
+  ): Promise<JobInfo<Result>> {
+    checkOptions("finished", options, { signal: true });
+    this.waiters ??= new JobWaiters(this, this.life.signal);
+    return this.waiters.finished(id, options.signal) as Promise<JobInfo<Result>>;
+  }
+
+  /**
+   * Enqueues a job, waits for it to finish, and returns its result. By default it waits as long as the job takes.
+   *
+   * Rejects with the reason `JOB_FAILED` and the job's last error if the job is dead or cancelled. Rejects with
+   * `TIMEOUT` after `timeoutMs`, which does not cancel the job.
+   */
+  async call<Payload, Result>(
+    job: JobDefinition<Payload, Result, unknown> | string,
+    payload: NoInfer<Payload>,
+    options: EnqueueOptions & ChangeOptions = {},
+  ): Promise<Result> {
+    const { timeoutMs, ...others } = options;
+    const late = timeoutMs === undefined ? undefined : AbortSignal.timeout(checkedMs("timeoutMs", timeoutMs));
+    const signals = [options.signal, late].filter((one) => one !== undefined);
+    const signal = signals.length > 1 ? AbortSignal.any(signals) : signals[0];
+    try {
+      const { id } = await this.enqueue(job, payload, { ...others, signal });
+      return resultOf(await this.finished(id, { signal })) as Result;
+    } catch (thrown) {
+      if (!late?.aborted || options.signal?.aborted) throw thrown;
+      const message = `The job did not finish within ${timeoutMs} ms. It was not cancelled, and may still run.`;
+      throw new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT", cause: thrown });
+    }
+  }
+
+  /**
+   * Sends a signal to a job, which receives it with `job.waitFor`. If the job is not waiting yet, the signal is kept.
+   * Identify the job by its ID, or by one of its keys. `value` can be up to 256 KiB as JSON.
+   *
+   * Returns the job's ID and the name of the step that received the signal, which is empty if the signal was kept. Rejects
+   * with the reason `WRONG_STATE` if the job has finished, and with `QUOTA_EXCEEDED` if it has no room for more
+   * unread signals of that name.
+   */
+  async signal(
+    job: JobRef,
+    name: string,
+    value: unknown = true,
+    options: ChangeOptions = {},
+  ): Promise<{ jobId: string; step: string }> {
+    checkOptions("signal", options, changeOptionNames);
+    const request = {
+      jobId: jobRefText(job),
+      name: checkedText(name, "name"),
+      valueJson: jsonText(value, "signal's value"),
+    };
+    const { jobId, step } = await this.caller.change(options, (call, requestId) =>
+      this.caller.stub(StepService).signalJob({ ...request, requestId }, call),
+    );
+    return { jobId, step };
+  }
+
+  /** Returns a job's steps and unread signals. Rejects with the reason `NOT_FOUND` if the job does not exist. */
+  async steps(id: JobRef, options: CallOptions = {}): Promise<JobSteps> {
+    checkOptions("steps", options, callOptionNames);
+    const request = { jobId: await this.idOf(id, options), cursor: "" };
+    const records = new Map<string, StepRecord>();
+    for (;;) {
+      const page = await this.repeat(options, (call) => this.caller.stub(StepService).listSteps(request, call));
+      if (page.restarted) records.clear();
+      for (const record of page.steps) records.set(record.name, record);
+      if (!page.hasMore) return decodeSteps(records.values(), page.unreadSignals);
+      request.cursor = page.cursor;
+    }
+  }
+
+  /**
+   * Streams a job's output until the job has finished, you leave the loop, or you abort the signal. After a lost
+   * connection, it resumes without a gap or a duplicate. Throws with the reason `NOT_FOUND` if the job does not exist.
+   *
+   * @param options `after` skips the entries up to that `seq`. With `follow: false`, you get only the stored entries.
+   */
+  async *output(
+    id: JobRef,
+    options: { after?: number; follow?: boolean; signal?: AbortSignal } = {},
+  ): AsyncGenerator<OutputEntry, void, undefined> {
+    checkOptions("output", options, { after: true, follow: true, signal: true });
+    const request = {
+      jobId: await this.idOf(id, { signal: options.signal }),
+      after: BigInt(checkedInteger("after", options.after ?? 0, 0)),
+      follow: checkedType("follow", options.follow ?? true, "boolean"),
+    };
+    const open = (signal: AbortSignal) => this.caller.stub(OutputService).readOutput({ ...request }, { signal });
+    const tries = request.follow ? undefined : this.tries;
+    for await (const { entries } of this.reconnecting(open, { signal: options.signal, tries }))
+      for (const entry of entries) {
+        request.after = entry.seq;
+        yield decodeOutputEntry(entry);
+      }
+  }
+
+  /**
+   * Streams a consistent backup of all data while the server keeps running. Write the chunks to a file in order. The call
+   * needs an admin's key, and is not retried.
+   */
+  async *backup(): AsyncIterable<Uint8Array> {
+    try {
+      for await (const { data } of this.rpc.admin.backup({})) yield data;
+    } catch (thrown) {
+      throw toCorvoError(thrown);
+    }
+  }
+
+  /**
+   * Replaces all of the server's data with a backup. Other calls wait while the server restarts. Nothing changes if the
+   * backup is damaged.
+   */
+  async restore(chunks: AsyncIterable<Uint8Array>, options: RestoreOptions = {}): Promise<Restored> {
+    checkOptions("restore", options, { clusterId: true, validateOnly: true });
+    async function* requests() {
+      for await (const data of chunks) yield { data, ...options };
+    }
+    try {
+      return decodeRestored(await this.rpc.admin.restore(requests()));
+    } catch (thrown) {
+      throw toCorvoError(thrown);
+    }
+  }
+
+  /**
+   * Streams events until you leave the loop, abort the signal or close the client. After a lost connection, it resumes
+   * where it left off. If the server has already deleted events that you missed, you get one event of type `gap`.
+   * Throws a `CorvoError` if the server rejects the subscription.
+   *
+   * @param filter `queues`, `jobIds` and `types` select events, and an empty list selects all. The stream starts at the
+   * oldest stored event, unless you pass the last `seq` that you saw as `after`, or set `fromNow`.
+   */
+  async *subscribe(
+    filter: {
+      queues?: readonly string[];
+      jobIds?: readonly string[];
+      types?: readonly EventType[];
+      after?: number;
+      fromNow?: boolean;
+      signal?: AbortSignal;
+    } = {},
+  ): AsyncGenerator<JobEvent, void, undefined> {
+    checkOptions("subscribe", filter, {
+      queues: true,
+      jobIds: true,
+      types: true,
+      after: true,
+      fromNow: true,
+      signal: true,
+    });
+    let lastEventId = BigInt(filter.after ?? 0);
+    const request = {
+      queues: [...checkedList("queues", filter.queues ?? [])],
+      jobIds: [...checkedList("jobIds", filter.jobIds ?? [])],
+      types: checkedList("types", filter.types ?? []).map((type) => checkedWord("types", type, [...eventTypes, "gap"])),
+      fromNow: filter.fromNow ?? false,
+    };
+    const open = (signal: AbortSignal) => this.rpc.worker.subscribe({ ...request, lastEventId }, { signal });
+    for await (const event of this.reconnecting(open, { signal: filter.signal, isEndless: true })) {
+      if (event.seq === 0n) continue; // a keep-alive message
+      lastEventId = event.seq;
+      yield decodeEvent(event);
+    }
+  }
+
+  /** Resolves a key once for a call that takes several requests, because the key could pass to another job meanwhile. */
+  private async idOf(job: JobRef, options: CallOptions): Promise<string> {
+    return typeof job === "string" ? jobRefText(job) : (await this.job(job, options)).id;
+  }
+
+  /** Opens a stream again whenever its connection is lost. An endless stream is also reopened if the server closes it. */
+  private async *reconnecting<Message>(
+    open: (signal: AbortSignal) => AsyncIterable<Message>,
+    { signal, isEndless, tries = Infinity }: { signal?: AbortSignal; isEndless?: boolean; tries?: number },
+  ): AsyncGenerator<Message, void, undefined> {
+    for (let failures = 0; !signal?.aborted && !this.life.signal.aborted; ) {
+      // The stream ends when the caller's signal fires or the client is closed.
+      const stream = new AbortController();
+      const end = (): void => stream.abort();
+      signal?.addEventListener("abort", end);
+      this.life.signal.addEventListener("abort", end);
+      try {
+        for await (const message of open(stream.signal)) {
+          failures = 0;
+          yield message;
+        }
+        if (!isEndless) return;
+      } catch (thrown) {
+        if (stream.signal.aborted) return;
+        const error = toCorvoError(thrown);
+        if ((!error.retryable && !error.outcomeUnknown) || failures + 1 >= tries) throw error;
+      } finally {
+        end(); // The caller may have left its loop.
+        signal?.removeEventListener("abort", end);
+        this.life.signal.removeEventListener("abort", end);
+      }
+      await pause(jitteredMs(failures++, this.backoff), signal, this.life.signal);
+    }
+  }
+}

@@ -1,0 +1,34 @@
+// The exports that the entry points for Node and for browsers have in common.
+
+// With this import, the compiler can name an administrative type in the declarations that it writes for an application.
+import "../admin.js";
+
+export { CorvoError, type ErrorFacts } from "../core/errors.js";
+export type { Backoff } from "../core/retry.js";
+export type * from "../gen/everyday-types.gen.js";
+export type { JobRef } from "../gen/job-ref.js";
+export type { IterationOptions, Usage } from "../jobs/agent.js";
+export { FetchedJob, type HeartbeatResult, type WorkerFacts, type WorkerOrder } from "../jobs/fetched-job.js";
+export type { FlowOptions, LimitUseOptions, SequenceOptions } from "../jobs/flow.js";
+export {
+  type CollectingJobDefinition,
+  type CollectOptions,
+  type DefinitionOptions,
+  defineJob,
+  type FollowUp,
+  followUp,
+  type JobDefinition,
+  type JobId,
+  type JobName,
+} from "../jobs/job.js";
+export type { AgentLimits, EnqueueOptions, FollowUpOptions } from "../jobs/job-options.js";
+export type { JobSteps, LogLevel, OutputEntry, StepInfo } from "../jobs/job-records.js";
+export type { LimitReport, LimitReportOptions } from "../jobs/limit-reports.js";
+export type { StandardSchema } from "../jobs/schema.js";
+export type { Batches } from "./call-groups.js";
+export { CorvoClient } from "./client.js";
+export * from "./client-options.js";
+export type { CommitOptions, Committed } from "./commit.js";
+export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } from "./outbox.js";
+export type { JobSchedule, ScheduleOptions, Schedules } from "./schedules.js";
+export type { FailedStatus, Heartbeat, JobToAdd, ReleaseOptions } from "./work-calls.js";

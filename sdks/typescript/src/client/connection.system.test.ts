@@ -1,0 +1,154 @@
+import { once } from "node:events";
+import { createServer, type Socket } from "node:net";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../../server/test/harness.js";
+import { CorvoClient, CorvoError, connect } from "../index.js";
+import { CuttingProxy } from "../testing/cutting-proxy.js";
+import { openTransport } from "../transport/node-transport.js";
+import { connectWeb } from "../web.js";
+
+let server: TestServer;
+let client: ReturnType<typeof connect>;
+beforeAll(async () => {
+  server = await serveInRealTime();
+  client = connect({ url: `${server.url}/` });
+});
+afterAll(async () => {
+  client.close();
+  await server.stop();
+});
+const refused = (call: Promise<unknown>): Promise<CorvoError> =>
+  call.then(
+    () => Promise.reject(new Error("was not refused")),
+    (error) => (error instanceof CorvoError ? error : Promise.reject(error)),
+  );
+
+/** A client whose connections go through a proxy, and the events of a queue from the server itself. */
+async function throughProxy(queue: string): Promise<{
+  through: typeof client;
+  losing: <T>(call: () => Promise<T>, type: string) => Promise<T>;
+  end: () => Promise<void>;
+}> {
+  const proxy = await CuttingProxy.start({ host: "127.0.0.1", port: server.port });
+  const through = connect({ url: proxy.url, backoff: { baseMs: 1, capMs: 10 } });
+  const seen = client.subscribe({ queues: [queue], types: ["enqueued", "started", "completed"] });
+  return {
+    through,
+    /** Makes a call, and breaks the connection after the server executed it and before the response arrived. */
+    async losing(call, type) {
+      await through.serverInfo(); // a new connection would send nothing before its handshake is answered
+      proxy.mute = true;
+      const calling = call();
+      while ((await seen.next()).value?.type !== type) {
+        // others come before
+      }
+      proxy.mute = false;
+      proxy.cut();
+      return calling;
+    },
+    async end() {
+      await seen.return();
+      through.close();
+      await proxy.end();
+    },
+  };
+}
+
+test("a call whose answer was lost is repeated and takes effect once", async () => {
+  const { through, losing, end } = await throughProxy("lost");
+  try {
+    const { id } = await losing(() => through.enqueue("lost", { n: 1 }), "enqueued");
+    expect((await client.queues()).find(({ name }) => name === "lost")).toMatchObject({ enqueued: 1 });
+    const [job] = await client.fetch(["lost"], { waitMs: 0 });
+    await losing(() => Promise.resolve(), "started");
+    await losing(() => through.ack(id, { fence: job.fence, result: 7 }), "completed");
+    expect(await client.job(id)).toMatchObject({ state: "completed", result: 7 });
+  } finally {
+    await end();
+  }
+});
+
+// The server answers a repeated fetch from its stored responses only if it could fetch something else, and then
+// discards the response.
+test("a fetch whose answer was lost brings the same jobs when it is repeated", async () => {
+  const { through, losing, end } = await throughProxy("lost-fetch");
+  try {
+    const { id } = await through.enqueue("lost-fetch", 1);
+    await losing(() => Promise.resolve(), "enqueued");
+    const [job] = await losing(() => through.fetch(["lost-fetch"], { waitMs: 200 }), "started");
+    expect(job).toMatchObject({ id, attempt: 1 });
+  } finally {
+    await end();
+  }
+});
+
+test("nobody listens: tries as often as told, then says where", async () => {
+  const lonely = connect({ url: "http://127.0.0.1:1", tries: 3, backoff: { baseMs: 1, capMs: 1 } });
+  expect(await refused(lonely.serverInfo())).toMatchObject({
+    reason: "UNAVAILABLE",
+    code: "unavailable",
+    message: "connect ECONNREFUSED http://127.0.0.1:1: no server is listening at this address",
+  });
+});
+
+test("only a client without a configured URL is told how to start a server", async () => {
+  const { routes } = openTransport({ urls: ["http://127.0.0.1:1"], isDefaultUrl: true, tls: {}, transport: "auto" });
+  await expect(new CorvoClient({ transport: routes.transport, tries: 1 }).serverInfo()).rejects.toThrow(
+    /corvo dev.*CORVO_SERVER/,
+  );
+});
+
+describe.each([
+  { kind: "an enqueue", open: connect, call: (client: CorvoClient, o = {}) => client.enqueue("q", 1, o) },
+  { kind: "another call", open: connect, call: (client: CorvoClient, o = {}) => client.ack("job", o) },
+  { kind: "a call of a page", open: connectWeb, call: (client: CorvoClient, o = {}) => client.ack("job", o) },
+])("$kind that waits for its token", ({ open, call }) => {
+  test.each(["close", "signal"])("ends by %s", async (how) => {
+    const stop = new AbortController();
+    const bearerToken = (): Promise<string> => {
+      setImmediate(how === "close" ? client.close : () => stop.abort());
+      return new Promise(() => {});
+    };
+    const client: CorvoClient = open({ url: "http://127.0.0.1:1", bearerToken });
+    expect(await refused(call(client, { signal: stop.signal }))).toMatchObject({ reason: "CANCELLED" });
+  });
+});
+
+test("a server that says nothing: the time is over when it is over", async () => {
+  const sockets: Socket[] = [];
+  const silent = createServer((socket) => sockets.push(socket)).listen(0, "127.0.0.1");
+  await once(silent, "listening");
+  const waiting = connect({ url: `http://127.0.0.1:${(silent.address() as { port: number }).port}` });
+  expect(await refused(waiting.enqueue("silent", 1, { timeoutMs: 100 }))).toMatchObject({
+    reason: "TIMEOUT",
+    outcomeUnknown: true,
+  });
+  waiting.close();
+  for (const socket of sockets) socket.destroy();
+  silent.close();
+});
+
+test("closing ends what waits and what comes", async () => {
+  const closing = connect({ url: server.url });
+  await closing.serverInfo();
+  const fetching = refused(closing.fetch(["closing"]));
+  const listening = closing.subscribe({ queues: ["closing"] }).next();
+  await closing.serverInfo();
+  closing.close();
+  expect(await fetching).toMatchObject({ reason: "CANCELLED", message: "the client was closed" });
+  expect(await listening).toMatchObject({ done: true });
+  expect(await refused(closing.serverInfo())).toMatchObject({ reason: "CANCELLED" });
+});
+
+test("many calls that wait for their next try, and many connections one after another, cause no warning", async () => {
+  const warnings: Error[] = [];
+  const warned = (warning: Error): void => void warnings.push(warning);
+  process.on("warning", warned);
+  const lonely = connect({ url: "http://127.0.0.1:1", tries: 2, backoff: { baseMs: 1, capMs: 10 } });
+  await Promise.all(Array.from({ length: 20 }, () => refused(lonely.serverInfo())));
+  for (let i = 0; i < 12; i++) await refused(lonely.serverInfo());
+  lonely.close();
+  await new Promise(setImmediate);
+  process.off("warning", warned);
+  expect(warnings).toEqual([]);
+});

@@ -1,0 +1,150 @@
+// The base of the client, which holds the transport and applies the retry policy to every call.
+import type { DescService } from "@bufbuild/protobuf";
+import { type Client, createClient, type CallOptions as WireOptions } from "@connectrpc/connect";
+import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
+import { BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
+import { ClusterService } from "@corvo/gen/corvo/v1/cluster_pb.js";
+import { EventService } from "@corvo/gen/corvo/v1/event_pb.js";
+import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
+import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
+import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
+import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { cancelled, emptyResponse } from "../core/errors.js";
+import { checkOptions, type OptionNames } from "../core/option-names.js";
+import { type Backoff, checkedMs, defaultBackoff, repeat } from "../core/retry.js";
+import { newRequestId } from "../jobs/requests.js";
+import type { FrameRoutes } from "../transport/frames.js";
+import type { CallOptions, ChangeOptions, ClientOptions, RetryOptions } from "./client-options.js";
+import type { Enqueuer } from "./enqueuer.js";
+import { ServerCheck } from "./server-check.js";
+
+export const retryOptionNames: OptionNames<RetryOptions> = { timeoutMs: true, tries: true, backoff: true };
+const clientOptionNames: OptionNames<ClientOptions> = {
+  ...retryOptionNames,
+  transport: true,
+  node: true,
+  isDryRun: true,
+  onClose: true,
+};
+
+/** Sends requests with the client's retry policy. */
+export interface Caller {
+  /** Returns the generated Connect client of a service. */
+  stub<Service extends DescService>(service: Service): Client<Service>;
+  /** Runs a call that is safe to retry as it is. */
+  read<T>(options: CallOptions, call: (options: WireOptions) => Promise<T>): Promise<T>;
+  /** Runs a call that changes something. All its tries get the same request ID, so that it takes effect only once. */
+  change<T>(options: ChangeOptions, call: (options: WireOptions, requestId: string) => Promise<T>): Promise<T>;
+  /** Every call that sends jobs awaits this first. It rejects if the server is too old, or returns the time left in ms. */
+  checkServer(options: CallOptions): Promise<number>;
+}
+
+/** The base of the client. It retries failed requests, and gives every request that changes something a request ID. */
+export class Connection {
+  /**
+   * The generated RPC clients, for calls that the SDK has no method for. They do not retry, and they throw
+   * `ConnectError`.
+   */
+  readonly rpc: {
+    readonly worker: Client<typeof WorkerService>;
+    readonly jobs: Client<typeof JobService>;
+    readonly queues: Client<typeof QueueService>;
+    readonly cluster: Client<typeof ClusterService>;
+    readonly events: Client<typeof EventService>;
+    readonly admin: Client<typeof AdminService>;
+    readonly explain: Client<typeof ExplainService>;
+    readonly batches: Client<typeof BatchService>;
+  };
+  readonly backoff: Backoff;
+  protected readonly timeoutMs: number;
+  /** Aborted when the client is closed. */
+  protected readonly life = new AbortController();
+  /** Lets parts of the client, such as `schedules`, send requests with the same retry policy. */
+  protected readonly caller: Caller = {
+    stub: <Service extends DescService>(service: Service) => {
+      if (!this.stubs.has(service)) this.stubs.set(service, createClient(service, this.options.transport));
+      return this.stubs.get(service) as Client<Service>;
+    },
+    read: (options, call) => this.repeat(options, call),
+    change: (options, call) => {
+      const requestId = options.requestId ?? newRequestId();
+      return this.repeat(options, (wireOptions) => call(wireOptions, requestId));
+    },
+    checkServer: ({ timeoutMs, signal }) => this.serverCheck.pass(this.limitMs(timeoutMs), signal),
+  };
+  /** @internal */
+  protected readonly serverCheck = new ServerCheck((options) =>
+    this.repeat(options, async (wireOptions) => {
+      const info = await this.rpc.worker.getServerInfo({}, wireOptions);
+      if (info.serverVersion === "" && info.features.length === 0) throw emptyResponse();
+      return info;
+    }),
+  );
+  private readonly stubs = new Map<DescService, unknown>();
+  /** @internal How a worker sends its frames. */
+  readonly routes: FrameRoutes;
+  /** @internal */
+  protected readonly enqueuer: Enqueuer | undefined;
+  protected readonly tries: number;
+
+  constructor(protected readonly options: ClientOptions) {
+    checkOptions("CorvoClient", options, clientOptionNames);
+    checkOptions("backoff", options.backoff, { baseMs: true, capMs: true });
+    const { transport } = options;
+    const { stub } = this.caller;
+    this.rpc = {
+      worker: stub(WorkerService),
+      jobs: stub(JobService),
+      queues: stub(QueueService),
+      cluster: stub(ClusterService),
+      events: stub(EventService),
+      admin: stub(AdminService),
+      explain: stub(ExplainService),
+      batches: stub(BatchService),
+    };
+    this.timeoutMs = checkedMs("timeoutMs", options.timeoutMs ?? 30_000);
+    this.tries = options.tries ?? 30;
+    this.backoff = {
+      baseMs: checkedMs("backoff.baseMs", options.backoff?.baseMs ?? defaultBackoff.baseMs, 0),
+      capMs: checkedMs("backoff.capMs", options.backoff?.capMs ?? defaultBackoff.capMs, 0),
+    };
+    if (!(this.tries >= 1)) throw new RangeError(`Invalid tries ${this.tries}: use 1 or more.`);
+    this.routes = options.node?.routes ?? { transport };
+    this.enqueuer = options.node?.openEnqueuer({ tries: this.tries, backoff: this.backoff, closed: this.life.signal });
+  }
+
+  /**
+   * Closes the client's connections. Running and later calls reject with the reason `CANCELLED`. Stop your workers
+   * first.
+   */
+  readonly close = (): void => {
+    this.life.abort(new Error("the client was closed"));
+    this.options.onClose?.();
+  };
+
+  /** @internal A worker stops when its client is closed. */
+  get closed(): boolean {
+    return this.life.signal.aborted;
+  }
+
+  /** Closes the client at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.close();
+  }
+
+  /** Returns the time limit of a call. */
+  protected limitMs(given: number | undefined): number {
+    return given === undefined ? this.timeoutMs : checkedMs("timeoutMs", given);
+  }
+
+  protected repeat<T>({ signal, timeoutMs }: CallOptions, call: (options: WireOptions) => Promise<T>): Promise<T> {
+    if (this.life.signal.aborted) return Promise.reject(cancelled(this.life.signal.reason));
+    return repeat(call, {
+      timeoutMs: this.limitMs(timeoutMs),
+      tries: this.tries,
+      backoff: this.backoff,
+      signal,
+      closed: this.life.signal,
+    });
+  }
+}

@@ -1,0 +1,108 @@
+// Creating schedules, which is written by hand because a schedule contains a whole job. The other calls of
+// `client.schedules` are generated.
+import { CatchUpPolicySchema, OverlapPolicySchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
+import { changeOptionNames, checkOptions } from "../core/option-names.js";
+import { SchedulesBase } from "../gen/calls.gen.js";
+import { checkedType, enumNumber } from "../gen/conversions.js";
+import type { CatchUp, Overlap } from "../gen/types.gen.js";
+import { type AnyJob, type JobDefinition, scheduleOptionNames } from "../jobs/job.js";
+import { type EnqueueOptions, enqueueOptionNames } from "../jobs/job-options.js";
+import { checkedRequest } from "../jobs/requests.js";
+import type { CallOptions, ChangeOptions } from "./client-options.js";
+
+/** The options of a schedule. */
+export interface ScheduleOptions {
+  /** The IANA time zone in which the cron expression is evaluated, such as `Europe/Madrid`. Default: UTC. */
+  timezone?: string;
+  /**
+   * What to do if a run is due while the previous job is unfinished: `skip` the run (the default), `allow` both jobs,
+   * delay the run until that job finishes (`buffer_one`), or cancel that job (`cancel_previous`).
+   */
+  overlap?: Overlap;
+  /**
+   * What to do about runs that were missed while the server was down: enqueue one job for the `last` run (the default),
+   * `none`, or one job for each of the latest 100 runs (`all`).
+   */
+  catchUp?: CatchUp;
+  /** Delays each run by up to this duration, such as `30s`, to spread the load. At most one hour. Default: none. */
+  jitter?: string;
+  /**
+   * True pauses the schedule, and false resumes it. By default, an existing schedule keeps its state and a new schedule
+   * is active.
+   */
+  paused?: boolean;
+  description?: string;
+  /** The options for each job that the schedule enqueues. */
+  job?: Omit<EnqueueOptions, "scheduledAt" | "delayMs">;
+}
+
+/** A schedule that is part of a job's definition. A worker with the option `scheduleSet` declares it. */
+export interface JobSchedule<Payload> extends ScheduleOptions {
+  /** Five or six cron fields, `@daily` and the like, or `@every 5m`. */
+  cron: string;
+  /** The payload of each job. Default: `{}`. */
+  payload?: Payload;
+  /** Identifies the schedule in its namespace. Default: the job's queue. */
+  name?: string;
+}
+
+/** Manages schedules, which enqueue jobs at recurring times. Use it as `client.schedules`. */
+export class Schedules extends SchedulesBase {
+  /**
+   * Creates a schedule, or replaces the schedule with the same name. `cron` is a cron expression with five or six
+   * fields, a shortcut such as `@daily`, or an interval such as `@every 5m`. Rejects with a `CorvoError` that names the
+   * `field` if the expression or the time zone is invalid.
+   */
+  async put<Payload>(
+    name: string,
+    cron: string,
+    job: JobDefinition<Payload, unknown, unknown> | string,
+    payload: NoInfer<Payload>,
+    options: ScheduleOptions & ChangeOptions = {},
+  ): Promise<{ id: string; replaced: boolean }> {
+    checkOptions("a schedule", options, { ...scheduleOptionNames, ...changeOptionNames });
+    const request = await scheduleRequest(name, cron, job, payload, options);
+    await this.caller.checkServer(options);
+    const { id, replaced } = await this.caller.change(options, (o, requestId) =>
+      this.caller.stub(ScheduleService).putSchedule({ ...request, requestId }, o),
+    );
+    return { id, replaced };
+  }
+
+  /** @internal Repeating a declaration is harmless, so it has no request ID. */
+  async declare(
+    request: { name: string; schedules: Awaited<ReturnType<typeof scheduleRequest>>[] },
+    options: CallOptions,
+  ): Promise<{ repeatAfterMs: number }> {
+    await this.caller.checkServer(options);
+    const declaration = { ...request, allowEmpty: true };
+    return this.caller.read(options, (o) => this.caller.stub(ScheduleService).declareSchedules(declaration, o));
+  }
+}
+
+const { scheduledAt: _scheduledAt, delayMs: _delayMs, ...scheduledJobNames } = enqueueOptionNames;
+
+/** Builds one schedule as the server takes it. Rejects if the payload does not match the schema of the job. */
+export async function scheduleRequest(
+  name: string,
+  cron: string,
+  job: AnyJob,
+  payload: unknown,
+  options: ScheduleOptions,
+) {
+  const { timezone = "", jitter = "", paused, description = "" } = options;
+  checkOptions("a schedule's job", options.job, scheduledJobNames);
+  const request = await checkedRequest(job, payload, options.job ?? {});
+  return {
+    name,
+    cron,
+    timezone,
+    // A kind of job can have a delay, but the schedule says when its jobs run.
+    job: { ...request, scheduledAt: undefined, delayMs: 0n },
+    overlap: enumNumber("overlap", OverlapPolicySchema, options.overlap ?? "skip"),
+    catchUp: enumNumber("catchUp", CatchUpPolicySchema, options.catchUp ?? "last"),
+    jitter: checkedType("jitter", jitter, "string"),
+    paused: paused === undefined ? undefined : checkedType("paused", paused, "boolean"),
+    description,
+  };
+}

@@ -1,0 +1,172 @@
+// The calls of `client.search` that are written by hand, because they take a job filter in a form of their own.
+import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
+import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import { CorvoError, reportDamaged } from "../core/errors.js";
+import { callOptionNames, changeOptionNames, checkOptions, type OptionNames } from "../core/option-names.js";
+import { SearchBase } from "../gen/calls.gen.js";
+import {
+  checkedInteger,
+  checkedLimit,
+  checkedObject,
+  checkedPriority,
+  checkedType,
+  checkedWord,
+  withoutUndefined,
+} from "../gen/conversions.js";
+import { decodeBulkResult, decodeFoundJobs, encodeJobFilter } from "../gen/converters.gen.js";
+import type { BulkAction, BulkResult, FoundJob, FoundJobs, JobFilter, Priority } from "../gen/types.gen.js";
+import type { CallOptions, ChangeOptions } from "./client-options.js";
+
+/** The options of `client.search.page`. */
+export interface PageOptions extends CallOptions {
+  /** The field to sort by. The default is `created_at`. */
+  sort?: "created_at" | "priority" | "started_at" | "completed_at" | "attempt";
+  /** The sort direction. The default is `desc`. */
+  order?: "asc" | "desc";
+  /** The page size, from 1 to 1,000. The default is 50. */
+  limit?: number;
+  /** The `cursor` from the previous page. Omit it for the first page. */
+  cursor?: string;
+  /**
+   * The log index that the results must include. The call rejects with the reason `BEHIND` if the server does not
+   * catch up in time.
+   */
+  minIndex?: number;
+  /**
+   * Lets a search that must read many jobs stop early, instead of rejecting with the reason `DEADLINE`. The page then
+   * has `partial` set, and its `cursor` continues the search even if the page has no jobs. The default is false.
+   */
+  allowPartial?: boolean;
+}
+
+/** The options of `client.search.bulk`. */
+export interface BulkOptions extends ChangeOptions {
+  /** The target queue for the action `move`. */
+  moveToQueue?: string;
+  /** The new priority for the action `change_priority`. */
+  priority?: Priority;
+  /**
+   * A safety check: the call rejects with the reason `SCOPE_CHANGED` if a different number of jobs matches. With 0, it
+   * rejects if any job matches. By default the number is not checked.
+   */
+  expectedCount?: number;
+  /** Runs the action in the background even if only a few jobs match. */
+  async?: boolean;
+  /** Makes `cancel` stop jobs with steps at once. By default their handlers can undo their steps first. */
+  force?: boolean;
+}
+
+/** The jobs of a bulk action: a filter, a list of IDs, or the result of `preview`. */
+type Selection = JobFilter | readonly string[] | { token: string; count?: number };
+
+const pageNames: OptionNames<PageOptions> = {
+  ...callOptionNames,
+  sort: true,
+  order: true,
+  limit: true,
+  cursor: true,
+  minIndex: true,
+  allowPartial: true,
+};
+const bulkNames: OptionNames<BulkOptions> = {
+  ...changeOptionNames,
+  moveToQueue: true,
+  priority: true,
+  expectedCount: true,
+  async: true,
+  force: true,
+};
+
+/** Searches for jobs, changes many jobs at once, and reports on errors and queue activity. Use it as `client.search`. */
+export class Search extends SearchBase {
+  /** Returns one page of the jobs that match the filter. */
+  async page(filter: JobFilter, options: PageOptions = {}): Promise<FoundJobs> {
+    checkOptions("search.page", options, pageNames);
+    const { sort, order, limit = 50, cursor, minIndex = 0, allowPartial = false } = options;
+    const request = {
+      ...encodeJobFilter(checkedObject("filter", filter)),
+      sort: sort && checkedWord("sort", sort, ["created_at", "priority", "started_at", "completed_at", "attempt"]),
+      order: order && checkedWord("order", order, ["asc", "desc"]),
+      limit: checkedLimit("limit", limit, 1000),
+      cursor,
+      minIndex: BigInt(checkedInteger("minIndex", minIndex, 0)),
+      allowPartial: checkedType("allowPartial", allowPartial, "boolean"),
+    };
+    return decodeFoundJobs(
+      await this.caller.read(options, (call) => this.caller.stub(SearchService).searchJobs(request, call)),
+    );
+  }
+
+  /**
+   * Iterates over all matching jobs, newest first, and loads them page by page. `pageSize` is 1 to 1,000, and 200 by
+   * default. A search of payloads goes on for as long as it takes, and `timeoutMs` applies to each request.
+   *
+   * If the search needs payloads that are damaged on the server's disk, it first yields all other matches. It then passes
+   * those jobs' IDs to `onDamaged`, or throws a `DATA_LOST` error if you have not set that.
+   */
+  async *jobs(
+    filter: JobFilter,
+    options: CallOptions & { pageSize?: number; onDamaged?: (jobId: string) => void } = {},
+  ): AsyncGenerator<FoundJob, void, undefined> {
+    checkOptions("search.jobs", options, { ...callOptionNames, pageSize: true, onDamaged: true });
+    const { pageSize = 200, onDamaged, ...callOptions } = options;
+    const damaged: string[] = [];
+    let cursor = "";
+    do {
+      const page = await this.page(filter, { ...callOptions, limit: pageSize, cursor, allowPartial: true });
+      yield* page.jobs;
+      damaged.push(...page.damagedJobIds);
+      cursor = page.cursor;
+    } while (cursor !== "");
+    reportDamaged(damaged, onDamaged);
+  }
+
+  /**
+   * Applies an action to the jobs that are selected by a filter, a list of IDs, or a token from `preview`. More than
+   * 10,000 jobs are processed in the background, and `task` reports the progress.
+   *
+   * A condition that is `undefined`, or an empty string, list or object, throws a `RangeError`.
+   *
+   * With `validateOnly()`, the request is only checked, and `affected` is always 0. Use `preview` to count the jobs.
+   */
+  async bulk(action: BulkAction, which: Selection, options: BulkOptions = {}): Promise<BulkResult> {
+    checkOptions("bulk", options, bulkNames);
+    if (!Array.isArray(which)) checkedObject("filter", which);
+    const { moveToQueue, priority, expectedCount, async = false, force = false } = options;
+    const request = {
+      action,
+      moveToQueue,
+      priority: priority && checkedPriority(priority),
+      expectedCount: BigInt(expectedCount === undefined ? 0 : checkedInteger("expectedCount", expectedCount, 0)),
+      async: checkedType("async", async, "boolean"),
+      force: checkedType("force", force, "boolean"),
+      ...selection(expectedCount === 0 ? await this.expectNoJobs(action, which, options) : which),
+    };
+    const response = await this.caller.change(options, (call, requestId) =>
+      this.caller.stub(BulkService).bulk({ ...request, requestId }, call),
+    );
+    return decodeBulkResult(response);
+  }
+
+  /**
+   * Checks an expected count of 0, which the server takes for no check. A filter is replaced with its preview, so that
+   * jobs that start to match after the check stay unchanged.
+   */
+  private async expectNoJobs(action: BulkAction, which: Selection, { signal, timeoutMs }: CallOptions) {
+    const isFilter = !Array.isArray(which) && !("token" in which);
+    const fixed = isFilter ? await this.preview(action, which as JobFilter, { signal, timeoutMs }) : which;
+    const count = Array.isArray(fixed) ? fixed.length : (fixed as { count?: number }).count;
+    if (count === undefined)
+      throw new TypeError("An expectedCount of 0 cannot be checked with a token alone. Pass the whole preview.");
+    if (count === 0) return fixed;
+    throw new CorvoError(`The number of selected jobs is ${count}, but expectedCount is 0. Nothing was changed.`, {
+      code: "failed_precondition",
+      reason: "SCOPE_CHANGED",
+    });
+  }
+}
+
+function selection(which: Selection) {
+  if (Array.isArray(which)) return { jobIds: [...which] };
+  return "token" in which ? { token: which.token } : { filter: encodeJobFilter(withoutUndefined(which as JobFilter)) };
+}

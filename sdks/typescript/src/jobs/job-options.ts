@@ -1,0 +1,356 @@
+// The options of a job, and how each one maps to a field of `EnqueueRequest`. To add an option, add it to
+// `EnqueueOptions` and to `optionFields`. Definitions, schedules, the outbox and the test helpers all use that table.
+import { create } from "@bufbuild/protobuf";
+import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
+import {
+  AgentConfigSchema,
+  type EnqueueRequest,
+  type JobOptions,
+  JobOptionsSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { parseDurationMs } from "../core/duration.js";
+import { jsonText } from "../core/json.js";
+import { checkOptions, type OptionNames } from "../core/option-names.js";
+import {
+  checkedList,
+  checkedPriority,
+  checkedQueue,
+  checkedText,
+  checkedType,
+  checkedWord,
+  defined,
+  mapValues,
+  parseJson,
+  remainingMs,
+  validDate,
+} from "../gen/conversions.js";
+import { emptyEnqueueRequest } from "../gen/converters.gen.js";
+import type { JobBackoff, Priority } from "../gen/types.gen.js";
+import { decodeFlowOptions, encodeFlow, type FlowOptions, mergedFlow, mergingMode } from "./flow.js";
+import type { AnyJob, FollowUp } from "./job.js";
+
+/**
+ * The options of a job. Options in a call override those in the job's definition. Durations are rounded up to whole
+ * units.
+ */
+export interface EnqueueOptions {
+  /**
+   * The W3C trace context that the worker's span continues. Default: the active OpenTelemetry span, if there is one.
+   */
+  traceparent?: string;
+  /**
+   * Jobs with a higher priority are fetched before other jobs in the same queue. Default: `normal`, or the parent's
+   * priority for a child that a step or a commit adds.
+   */
+  priority?: Priority;
+  /**
+   * Prevents duplicates. While an unfinished job in the same queue has this key (1 to 255 bytes), `enqueue` creates
+   * nothing and returns that job with `duplicate: true`. Default: none.
+   */
+  uniqueKey?: string;
+  /** How long `uniqueKey` keeps blocking duplicates after the job has completed, in seconds. Default: 0. */
+  uniquePeriodSeconds?: number;
+  /**
+   * A key of 1 to 255 bytes. While the job is unfinished, and for at least 24 hours,
+   * another enqueue with this key adds nothing and returns this job as a duplicate, even after
+   * the job has finished. The key applies to all queues of the namespace. Default: none.
+   */
+  idempotencyKey?: string;
+  /** An `http` or `https` URL that receives a POST when the job is completed, dead or cancelled. Default: none. */
+  callbackUrl?: string;
+  /** Records you as the job's creator. The server accepts only your own `callerId`. Default: none. */
+  creator?: string;
+  /** How many times the job is tried, including the first attempt, before it is dead. At most 1,000,000. Default: 3. */
+  maxAttempts?: number;
+  /**
+   * How the delay between attempts grows. The default, `equal_jitter`, waits between half and all of the `exponential`
+   * delay, so that jobs that failed together are not retried together. `full_jitter` waits between zero and all of it.
+   */
+  backoff?: JobBackoff;
+  /** The delay after the first failed attempt, before jitter, in ms. Default: 5,000. */
+  backoffBaseMs?: number;
+  /**
+   * The longest delay between attempts, in ms. Use `Infinity` for no limit. Default: 600,000 (10 minutes), or no limit
+   * if `backoffBaseMs` is longer than that.
+   */
+  backoffMaxMs?: number;
+  /**
+   * How long the job waits before it can run, in ms, up to 366 days. A negative delay counts as 0. You cannot combine it
+   * with `scheduledAt`. Default: 0.
+   */
+  delayMs?: number;
+  /** The earliest time at which the job can run. Default: now. */
+  scheduledAt?: Date;
+  /** If no worker has fetched the job after this many ms, the job is dead. Default: it never expires. */
+  expireAfterMs?: number;
+  /**
+   * The job's limits, group and sequence, which control when it may start. The flow of a call is combined with the
+   * definition's: a group or a sequence replaces the definition's, and limits are combined by name.
+   */
+  flow?: FlowOptions;
+  /**
+   * How long one attempt may run, in ms, up to a day. After that, the server fails the attempt and the handler's signal
+   * is aborted with the reason `TIMEOUT`. Default: no limit.
+   */
+  timeLimitMs?: number;
+  /** Labels that you can search for, such as `{ tenant: "acme" }`. At most 16 KiB as JSON. */
+  tags?: Record<string, unknown>;
+  /** The initial value of `job.checkpoint`, at most 256 KiB as JSON. */
+  checkpoint?: unknown;
+  /** The ID of a parent job. `client.batches.children` lists a parent's children. */
+  parentId?: string;
+  /**
+   * Makes this an agent job, which runs in iterations (see `agent.continue`). Pass `{}` for an agent job without
+   * limits.
+   */
+  agent?: AgentLimits;
+  /**
+   * The IDs of up to 1,000 jobs that must complete before this job can run. If one of them does not exist, the call
+   * rejects with `NOT_FOUND`.
+   */
+  dependsOn?: readonly string[];
+  /** Treats a job in `dependsOn` as completed if it has already been deleted or purged. Default: false. */
+  ignoreMissingDependencies?: boolean;
+  /** Adds the job to an open batch from `client.batches.create`. */
+  batchId?: string;
+}
+
+/** Limits for an agent job. A job that reaches its iteration or cost limit is held until a person approves it. */
+export interface AgentLimits {
+  /** How many iterations the job may run before it is held. Default: no limit. */
+  maxIterations?: number;
+  /** How much all iterations together may cost, in US dollars, before the job is held. Default: no limit. */
+  maxCostUsd?: number;
+  /**
+   * The time limit for one iteration, in ms. An iteration that takes longer counts as a failed attempt. Default: no
+   * limit.
+   */
+  iterationTimeoutMs?: number;
+}
+
+/** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
+const defaultBackoff = "equal_jitter";
+const backoffs: JobBackoff[] = ["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"];
+/** For the same clients, the server applies its default maximum even to a longer first delay. */
+const serverBackoffMaxMs = 600_000;
+
+type Field = keyof EnqueueRequest;
+
+interface OptionField<Name extends Field, Value> {
+  field: Name;
+  /** Checks the option's value and converts it for the request. Errors include the option's `name`. */
+  encode(value: Value, name: string): EnqueueRequest[Name];
+  /** Converts the field back for the test helpers. It returns undefined if the option was not set. */
+  decode(value: NonNullable<EnqueueRequest[Name]>): unknown;
+}
+
+function option<Name extends Field, Value>(
+  field: Name,
+  encode: OptionField<Name, Value>["encode"],
+  decode: OptionField<Name, Value>["decode"] = (value) =>
+    (typeof value === "bigint" ? Number(value) : value) || undefined,
+): OptionField<Name, Value> {
+  return { field, encode, decode };
+}
+
+/** The server cannot tell an empty key from no key, so it would accept every duplicate. */
+function checkedKey(key: string, name: string): string {
+  if (key === "") throw new RangeError(`Invalid ${name}: it is empty. Pass a key, or leave ${name} out.`);
+  return checkedText(key, name);
+}
+
+const optionFields = {
+  traceparent: option("traceparent", checkedText),
+  priority: option("priority", checkedPriority),
+  uniqueKey: option("uniqueKey", checkedKey),
+  uniquePeriodSeconds: option("uniquePeriod", wholeNumber),
+  idempotencyKey: option("idempotencyKey", checkedKey),
+  callbackUrl: option("callbackUrl", checkedText),
+  creator: option("creator", checkedText),
+  maxAttempts: option("maxRetries", attemptCount, (count) => count),
+  backoff: option(
+    "retryBackoff",
+    (word: JobBackoff, name) => checkedWord(name, word, backoffs),
+    (word) => (word === defaultBackoff ? undefined : word || undefined),
+  ),
+  backoffBaseMs: option("retryBaseDelay", durationText, parseDurationMs),
+  backoffMaxMs: option("retryMaxDelay", backoffMax, (duration) =>
+    duration === "0s" ? Number.POSITIVE_INFINITY : parseDurationMs(duration),
+  ),
+  delayMs: option("delayMs", (ms: number, name) => BigInt(remainingMs(name, ms))),
+  scheduledAt: option("scheduledAt", (date: Date, name) => timestampFromDate(validDate(name, date)), timestampDate),
+  expireAfterMs: option("expireAfterMs", timeAllowed),
+  flow: option("flow", encodeFlow, decodeFlowOptions),
+  timeLimitMs: option("timeLimitMs", timeLimit),
+  tags: option("tagsJson", jsonText, parseJson),
+  checkpoint: option("checkpointJson", jsonText, parseJson),
+  parentId: option("parentId", checkedText),
+  agent: option("agent", encodeAgent, ({ maxIterations, maxCostUsd, iterationTimeout }) =>
+    defined({
+      maxIterations: maxIterations || undefined,
+      maxCostUsd: maxCostUsd || undefined,
+      iterationTimeoutMs: parseDurationMs(iterationTimeout),
+    }),
+  ),
+  dependsOn: option(
+    "dependsOn",
+    (ids: readonly string[], name) => checkedList(name, ids).map((id) => checkedText(id, name)),
+    (ids) => (ids.length > 0 ? ids : undefined),
+  ),
+  ignoreMissingDependencies: option("ignoreMissingDependencies", (value: boolean, name) =>
+    checkedType(name, value, "boolean"),
+  ),
+  batchId: option("batchId", checkedText),
+} satisfies {
+  [Name in keyof EnqueueOptions]-?: { encode(value: NonNullable<EnqueueOptions[Name]>, name: string): unknown };
+};
+
+type OptionFields = typeof optionFields;
+/** The same table for code that looks up options by a name that is known only at run time. */
+export const fieldsByOption: Readonly<Record<string, OptionField<Field, unknown>>> = optionFields;
+
+export const enqueueOptionNames = mapValues(fieldsByOption, () => true) as OptionNames<EnqueueOptions>;
+const jobOptionNames = { ...enqueueOptionNames, requestId: true } as const;
+export const jobFieldNames = { job: true, payload: true, options: true } as const;
+
+/** The options that a batch callback can have. */
+export type FollowUpOptions = {
+  [Name in keyof EnqueueOptions as OptionFields[Name]["field"] extends keyof JobOptions
+    ? Name
+    : never]: EnqueueOptions[Name];
+};
+
+/**
+ * Builds the request for a job. Throws an error with the option's name if no server could accept it. `names` lists the
+ * options that may be given.
+ */
+export function enqueueRequest(
+  job: AnyJob,
+  payload: unknown,
+  given: EnqueueOptions & { requestId?: string },
+  names: OptionNames<EnqueueOptions> = jobOptionNames,
+): EnqueueRequest {
+  checkOptions("a job", given, names);
+  const options = withDefaults(job, payload, given);
+  if (options.delayMs !== undefined && options.scheduledAt !== undefined)
+    throw new RangeError("A job cannot have both delayMs and scheduledAt. Remove one of them.");
+  const request = emptyEnqueueRequest();
+  request.queue = typeof job === "string" ? checkedQueue(job) : job.queue;
+  request.payloadJson = jsonText(collectsItems(job) ? [payload === undefined ? {} : payload] : payload, "payload");
+  request.retryBackoff = defaultBackoff;
+  request.requestId = options.requestId ?? "";
+  for (const name in options) {
+    const value = options[name as keyof EnqueueOptions];
+    const mapping = fieldsByOption[name];
+    // Plain JavaScript often passes null for "not set", but for a checkpoint null is a value.
+    if (mapping && value !== undefined && (value !== null || name === "checkpoint"))
+      (request as Record<Field, unknown>)[mapping.field] = mapping.encode(value, name);
+  }
+  if ((options.backoffBaseMs ?? 0) > serverBackoffMaxMs) request.retryMaxDelay ||= "0s";
+  if (request.flow) checkMerge(request, options);
+  return request;
+}
+
+/** Whether the job's definition has the option `collect`. */
+export function collectsItems(job: AnyJob): boolean {
+  return typeof job !== "string" && job.flowOf !== undefined && "collects" in job;
+}
+
+/** The options that only make sense for a job of its own, and would be lost when a request is merged into another job. */
+const unmergeable = ["uniqueKey", "dependsOn", "batchId", "agent", "scheduledAt", "callbackUrl", "creator"] as const;
+
+/** The server checks this too, but a job in an outbox would reach it only after the transaction has committed. */
+function checkMerge(request: EnqueueRequest, options: EnqueueOptions): void {
+  const mode = mergingMode(request.flow);
+  if (!mode) return;
+  const conflict = unmergeable.find((name) => (name === "dependsOn" ? options[name]?.length : options[name]));
+  if (conflict)
+    throw new RangeError(
+      `A job with the sequence mode "${mode}" cannot have the option ${conflict}, because it may be merged into another job. Remove the option, or use the mode "append".`,
+    );
+  if (mode === "collect" && !request.payloadJson.startsWith("["))
+    throw new TypeError(`Invalid payload: the sequence mode "collect" needs an array. Pass the items in an array.`);
+}
+
+/** Converts a request back into the options that were given. This is the reverse of `enqueueRequest`. */
+export function decodeOptions(request: Partial<EnqueueRequest> | JobOptions): EnqueueOptions {
+  const values = mapValues(fieldsByOption, ({ field, decode }) => {
+    const value = (request as Partial<EnqueueRequest>)[field];
+    return value === undefined ? undefined : decode(value);
+  });
+  return defined(values);
+}
+
+/** Adds the options of the job's definition. An option that is undefined counts as not given. */
+function withDefaults<Options extends EnqueueOptions>(job: AnyJob, payload: unknown, given: Options): Options {
+  if (typeof job === "string") return given;
+  const options = { ...job.options } as Options;
+  // A time in the call replaces the definition's delay, and a delay in the call replaces the definition's time.
+  if ((given.scheduledAt ?? given.delayMs) !== undefined) options.scheduledAt = options.delayMs = undefined;
+  for (const name in given) if (given[name] !== undefined) options[name] = given[name];
+  if (job.flowOf) options.flow = mergedFlow(job.flowOf(payload as never), given.flow);
+  return options;
+}
+
+/** Converts the callback of a batch. */
+export function encodeFollowUp(followUp: FollowUp): { queue: string; payloadJson: string; options: JobOptions } {
+  checkOptions("a batch callback", followUp, jobFieldNames);
+  const { job, payload, options: own = {} } = followUp;
+  const request = enqueueRequest(job, payload, own);
+  const names = Object.keys(defined(withDefaults(job, payload, own)));
+  const unsupported = names.find((name) => !(fieldsByOption[name]?.field in JobOptionsSchema.field));
+  if (unsupported)
+    throw new RangeError(
+      `Job "${request.queue}" has the option ${unsupported}, which a batch callback cannot have. Use a definition without that option.`,
+    );
+  const mode = mergingMode(request.flow);
+  if (mode)
+    throw new RangeError(
+      `Job "${request.queue}" has the sequence mode "${mode}", which a batch callback cannot have. Use the mode "append" or "cancel".`,
+    );
+  const fields = JobOptionsSchema.fields.map(({ localName }) => [localName, request[localName as Field]]);
+  const options = create(JobOptionsSchema, Object.fromEntries(fields));
+  return { queue: request.queue, payloadJson: request.payloadJson, options };
+}
+
+function encodeAgent(limits: AgentLimits) {
+  checkOptions("agent", limits, { maxIterations: true, maxCostUsd: true, iterationTimeoutMs: true });
+  const { maxIterations, maxCostUsd, iterationTimeoutMs } = limits;
+  const iterationTimeout = iterationTimeoutMs === undefined ? "" : `${Math.ceil(iterationTimeoutMs)}ms`;
+  return create(AgentConfigSchema, { maxIterations, maxCostUsd, iterationTimeout });
+}
+
+/** The server reads 0 as no limit, which is the opposite of what a caller would mean by it. */
+function backoffMax(ms: number, name: string): string {
+  if (ms === 0)
+    throw new RangeError(`Invalid ${name} 0: use the backoff "none" to retry at once, or Infinity for no limit.`);
+  return ms === Number.POSITIVE_INFINITY ? "0s" : durationText(ms, name);
+}
+
+/** The server reads 0 as no limit, but a caller who has computed it means that no time is left. */
+function timeAllowed(ms: number, name: string): bigint {
+  const remedy = "Skip a job that has no time left, or omit the option for no limit.";
+  if (ms <= 0) throw new RangeError(`Invalid ${name} ${ms}: it must be more than 0. ${remedy}`);
+  return wholeNumber(ms, name);
+}
+
+function timeLimit(ms: number, name: string): bigint {
+  if (ms <= 86_400_000) return timeAllowed(ms, name);
+  throw new RangeError(`Invalid timeLimitMs ${ms}: use 1 to 86400000 ms (a day), or omit it for no limit.`);
+}
+
+function wholeNumber(value: number, name: string): bigint {
+  if (value >= 0 && value <= Number.MAX_SAFE_INTEGER) return BigInt(Math.ceil(value));
+  throw new RangeError(`Invalid ${name} ${value}: use a finite number that is 0 or more.`);
+}
+
+/** The count is checked here, because an int32 cannot hold other numbers, and the server treats a negative one as unset. */
+function attemptCount(value: number): number {
+  if (Number.isInteger(value) && value >= 0 && value <= 1_000_000) return value;
+  throw new RangeError(`Invalid maxAttempts ${value}: use a whole number from 0 to 1000000.`);
+}
+
+/** Durations are sent as text, because the server treats 0 in the numeric fields as unset. */
+function durationText(ms: number, name: string): string {
+  return `${wholeNumber(ms, name)}ms`;
+}

@@ -1,0 +1,100 @@
+// A job's steps and output as the client returns them.
+import { type Timestamp, timestampDate } from "@bufbuild/protobuf/wkt";
+import { OutputKindSchema, type OutputEntry as WireEntry } from "@corvo/gen/corvo/v1/output_pb.js";
+import {
+  StepKindSchema,
+  type StepRecord,
+  StepStateSchema,
+  WaitTriggerSchema,
+  type UnreadSignal as WireSignal,
+} from "@corvo/gen/corvo/v1/step_pb.js";
+import { enumWord, parseJson } from "../gen/conversions.js";
+import { type Usage, usageOf } from "./agent.js";
+
+/** The fields of a step that need no conversion. */
+type PlainFields = Omit<StepRecord, `$${string}` | "resultJson" | keyof ConvertedFields>;
+
+interface ConvertedFields {
+  /** Whether the step runs a function, waits, calls a child job or asks a question, or marks the start of a rollback. */
+  kind: "run" | "wait" | "call" | "question" | "rollback";
+  /** A wait that has timed out and a question that was rejected are `completed` too. */
+  state: "open" | "completed" | "failed" | "cancelled";
+  /** The function's return value, the signal's value or the child's result. */
+  result: unknown;
+  /** What completed a wait. */
+  trigger: "signal" | "step" | "answer" | "timeout" | undefined;
+  startedAt: Date | undefined;
+  finishedAt: Date | undefined;
+  /** When a wait times out. */
+  deadline: Date | undefined;
+  /** The tokens and cost that have been charged for the step. */
+  usage: Usage | undefined;
+}
+
+/** The stored record of one step. */
+export interface StepInfo extends PlainFields, ConvertedFields {}
+
+/** The result of `client.steps`. */
+export interface JobSteps {
+  /** The steps, in the order of their creation. */
+  steps: StepInfo[];
+  /** The signals that no step has received yet, oldest first. */
+  unreadSignals: { name: string; value: unknown; sentAt: Date | undefined }[];
+}
+
+export type LogLevel = "debug" | "info" | "warn" | "error";
+
+/** One entry of a job's output. */
+export interface OutputEntry {
+  /** The entry's position in the output, starting at 1. Pass it as `after` to resume from here. */
+  seq: number;
+  /** `end` means that the job has finished, and `gap` means that the entries up to `seq` are no longer stored. */
+  kind: "log" | "text" | "data" | "progress" | "question" | "end" | "gap";
+  at: Date | undefined;
+  attempt: number;
+  /** The name of the step that wrote the entry, or an empty string outside of steps. */
+  step: string;
+  /** The log message, streamed text or question. */
+  text: string;
+  /** The ID that you pass to `approve` or `reject` to answer, for the kind `question`. */
+  holdId: string;
+  /** The value, the progress, or the fields of a log line. */
+  data: unknown;
+  level: LogLevel | "";
+  /** If true, discard the text and data that the same `step` wrote before, because that execution did not finish. */
+  reset: boolean;
+  /** The job's final state, for the kind `end`. */
+  state: "completed" | "dead" | "cancelled" | "deleted" | "";
+}
+
+const dateOf = (time: Timestamp | undefined): Date | undefined => time && timestampDate(time);
+
+export function decodeSteps(records: Iterable<StepRecord>, unread: readonly WireSignal[]): JobSteps {
+  return {
+    steps: [...records].sort((a, b) => a.createdVersion - b.createdVersion).map(decodeStep),
+    unreadSignals: unread.map((one) => ({
+      name: one.name,
+      value: parseJson(one.valueJson),
+      sentAt: dateOf(one.sentAt),
+    })),
+  };
+}
+
+function decodeStep({ $typeName, $unknown, resultJson, ...record }: StepRecord): StepInfo {
+  return {
+    ...record,
+    kind: enumWord(StepKindSchema, record.kind) as StepInfo["kind"],
+    state: enumWord(StepStateSchema, record.state) as StepInfo["state"],
+    result: parseJson(resultJson),
+    trigger: record.trigger ? (enumWord(WaitTriggerSchema, record.trigger) as StepInfo["trigger"]) : undefined,
+    startedAt: dateOf(record.startedAt),
+    finishedAt: dateOf(record.finishedAt),
+    deadline: dateOf(record.deadline),
+    usage: record.usage && usageOf(record.usage),
+  };
+}
+
+export function decodeOutputEntry({ $typeName, $unknown, dataJson, ...entry }: WireEntry): OutputEntry {
+  const kind = enumWord(OutputKindSchema, entry.kind);
+  return { ...entry, seq: Number(entry.seq), kind, at: dateOf(entry.at), data: parseJson(dataJson) } as OutputEntry;
+}

@@ -1,0 +1,69 @@
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { serveInRealTime, type TestServer } from "../../../../server/test/harness.js";
+import { connect, defineJob } from "../index.js";
+import type { StandardSchema } from "./schema.js";
+
+let server: TestServer;
+let client: ReturnType<typeof connect>;
+beforeAll(async () => {
+  server = await serveInRealTime();
+  client = connect({ url: server.url });
+});
+afterAll(async () => {
+  client.close();
+  await server.stop();
+});
+
+/** What Zod's `z.object({ due: z.coerce.date() })` does. */
+export const withDate: StandardSchema<{ due: Date }> = {
+  "~standard": {
+    version: 1,
+    vendor: "test",
+    validate: (value) => {
+      const due = new Date((value as { due: string }).due);
+      return Number.isNaN(due.getTime()) ? { issues: [{ message: "is no date", path: ["due"] }] } : { value: { due } };
+    },
+  },
+};
+
+test("a payload that its schema does not take is not sent", async () => {
+  const invoice = defineJob("job.schema", { schema: withDate });
+  await expect(client.enqueue(invoice, { due: "soon" as never })).rejects.toMatchObject({
+    ...{ reason: "INVALID_VALUE", field: "payload.due", message: "payload.due: is no date" },
+  });
+  expect((await client.queues()).map(({ name }) => name)).not.toContain("job.schema");
+  await client.enqueue(invoice, { due: new Date(0) });
+  expect((await client.fetch(["job.schema"]))[0].payloadJson).toBe('{"due":"1970-01-01T00:00:00.000Z"}');
+});
+
+test("a job of a list with its own request id is added once, whatever list it is in", async () => {
+  const row = (n: number) => ({ job: "job.outbox", payload: { n }, options: { requestId: `row-${n}` } });
+  const first = await client.enqueueMany([row(1), row(2)]);
+  const again = await client.enqueueMany([row(2), row(3)]);
+  expect(again[0].id).toBe(first[1].id);
+  expect((await client.queues()).find(({ name }) => name === "job.outbox")?.pending).toBe(3);
+});
+
+test("delays: of a new job, of a retry, of a release; final failures and cancelled jobs", async () => {
+  const queue = "job.delays";
+  const added = await client.enqueue(queue, 1, { delayMs: 86_400_000 });
+  expect(added.status).toBe("scheduled");
+  await client.retry(added.id);
+  const take = async () => (await client.fetch([queue]))[0];
+  const { id, fence } = await take();
+  await client.release(id, { fence, delayMs: 86_400_000, reason: "not yet" });
+  expect(await client.job(id)).toMatchObject({ state: "scheduled", attempt: 0, releases: 1, releaseReason: "not yet" });
+  await client.retry(id);
+  expect((await take()).releases).toBe(1);
+  expect(await client.fail(id, "busy", { retryAfterMs: 0 })).toEqual({ status: "retrying", attemptsRemaining: 2 });
+  await take();
+  expect(await client.fail(id, "declined", { final: true })).toEqual({ status: "dead", attemptsRemaining: 0 });
+  const other = await client.enqueue(queue, 2);
+  await take();
+  await client.release(other.id, { cancel: true, reason: "withdrawn" });
+  expect(await client.job(other.id)).toMatchObject({ state: "cancelled", releaseReason: "withdrawn" });
+  await expect(client.enqueue(queue, 3, { delayMs: 1, scheduledAt: new Date() })).rejects.toThrow(/cannot have both/);
+  await expect(client.enqueue(queue, 3, { delayMs: Number.NaN })).rejects.toThrow(
+    /Invalid delayMs NaN: use 0 to 31622400000 ms/,
+  );
+});

@@ -1,0 +1,253 @@
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { freePort } from "../../../../packages/bench/src/free-port.js";
+import {
+  agent,
+  connect,
+  defineJob,
+  type HandlerOptions,
+  Outcome,
+  outcome,
+  Worker,
+  type WorkerOptions,
+} from "../index.js";
+import { during, Events, gate } from "../testing/events.js";
+import { TestServer } from "../testing/server.js";
+import type { StandardSchema } from "./schema.js";
+
+let server: TestServer;
+let client: ReturnType<typeof connect>;
+beforeAll(async () => {
+  server = await TestServer.start();
+  client = connect({ url: server.url });
+});
+afterAll(async () => {
+  client.close();
+  await server.end();
+});
+
+function make(options: WorkerOptions = {}): { worker: Worker; events: Events } {
+  const events = new Events();
+  return { worker: new Worker(client, { shutdownSignals: false, onEvent: events.onEvent, ...options }), events };
+}
+
+let queues = 0;
+
+/** Runs one job for each ending, and gives the jobs as they are then. */
+async function jobsAfter(endings: (() => unknown)[], options: HandlerOptions = {}) {
+  const { worker } = make();
+  const queue = `outcome.${++queues}`;
+  worker.handle(queue, (n) => endings[n as number](), options);
+  const added = await client.enqueueMany(
+    endings.map((_, n) => ({ job: queue, payload: n, options: { backoffBaseMs: 3_600_000 } })),
+  );
+  const jobs = () => client.jobs(added.map(({ id }) => id));
+  const busy = async () => (await jobs()).filter(({ state }) => state === "active" || state === "pending").length;
+  await during(worker, () => expect.poll(busy).toBe(0));
+  return jobs();
+}
+
+test("outcomes: returned or thrown, they say how a job goes on", async () => {
+  const hour = 3_600_000;
+  const jobs = await jobsAfter([
+    () => outcome.retry({ afterMs: hour, cause: new Error("rate limited") }),
+    () => {
+      throw outcome.snooze({ delayMs: hour, reason: "not paid yet", checkpoint: { page: 2 } });
+    },
+    () => outcome.discard({ cause: "declined" }),
+    () => Promise.reject(outcome.cancel({ reason: "withdrawn" })),
+    () => agent.done({ fine: true }),
+    () => outcome.retry({ afterMs: Number.POSITIVE_INFINITY }),
+  ]);
+  expect(jobs.map(({ state, attempt }) => [state, attempt])).toEqual([
+    ["retrying", 1],
+    ["scheduled", 0],
+    ["dead", 1],
+    ["cancelled", 1],
+    ["completed", 1],
+    ["retrying", 1],
+  ]);
+  const waits = jobs[0].scheduledAt!.getTime() - jobs[0].failedAt!.getTime();
+  expect([waits, jobs[0].errors[0].error, jobs[2].errors[0].error]).toEqual([hour, "rate limited", "declined"]);
+  expect(jobs[1]).toMatchObject({ releases: 1, releaseReason: "not paid yet", checkpoint: { page: 2 } });
+  expect(jobs[3].releaseReason).toBe("withdrawn");
+  expect(jobs[5].errors[0].error).toMatch(/^Invalid afterMs .*: use 0 to/);
+});
+
+test("onError maps what handlers throw; a handler's own comes first; what it throws counts", async () => {
+  const thrower = (text: string) => () => {
+    throw new Error(text);
+  };
+  const jobs = await jobsAfter([thrower("declined"), thrower("other"), thrower("confusing")], {
+    async onError(error) {
+      if ((error as Error).message === "declined") return outcome.discard({ cause: error });
+      if ((error as Error).message === "confusing") throw new Error("the mapping failed");
+      return undefined;
+    },
+  });
+  expect(jobs.map(({ state, errors }) => [state, errors[0].error])).toEqual([
+    ["dead", "declined"],
+    ["retrying", "other"],
+    ["retrying", "the mapping failed"],
+  ]);
+});
+
+test("middleware runs around handlers, in its order, and sees what they return and throw", async () => {
+  const { worker, events } = make({ onError: () => outcome.discard() });
+  const seen: string[] = [];
+  worker.use(async ({ job }, next) => {
+    seen.push(`a ${job.payload}`);
+    const returned = await next();
+    seen.push(`a got ${returned}`);
+    return `${returned}!`;
+  });
+  worker.use((_, next) => {
+    seen.push("b");
+    return next().catch((error: Error) => {
+      if (error instanceof Outcome) throw error;
+      return "mended";
+    });
+  });
+  worker.handle("middleware", (n) => {
+    if (n === 2) throw new Error("broken");
+    return "done";
+  });
+  const results = await during(worker, async () => {
+    const first = await client.call("middleware", 1);
+    return [first, await client.call("middleware", 2)];
+  });
+  expect(results).toEqual(["done!", "mended!"]);
+  expect(seen).toEqual(["a 1", "b", "a got done", "a 2", "b", "a got mended"]);
+  expect(events.of("acked")).toHaveLength(2);
+});
+
+test("a schema restores what JSON loses; a payload that it does not take fails the attempt", async () => {
+  const dates: StandardSchema<{ due: Date }> = {
+    "~standard": {
+      version: 1,
+      vendor: "test",
+      validate: async (value) => {
+        const due = new Date((value as { due: string }).due);
+        return Number.isNaN(due.getTime()) ? { issues: [{ message: "no date", path: ["due"] }] } : { value: { due } };
+      },
+    },
+  };
+  const invoice = defineJob("schema", { schema: dates, maxAttempts: 1 });
+  const { worker } = make();
+  worker.handle(invoice, ({ due }, { job }) => [due.getUTCFullYear(), (job.payload as { due: Date }).due === due]);
+  await during(worker, async () => {
+    expect(await client.call(invoice, { due: new Date("2031-05-01") })).toEqual([2031, true]);
+    await expect(client.call("schema", { due: "never" }, { maxAttempts: 1 })).rejects.toMatchObject({
+      ...{ reason: "JOB_FAILED", message: "payload.due: no date" },
+    });
+  });
+});
+
+test("an attempt that takes too long fails; its slot is free when the handler returns", async () => {
+  const { worker, events } = make({ concurrency: 1 });
+  const finish = gate();
+  const reasons: unknown[] = [];
+  worker.handle(
+    "timeout",
+    async (n, { signal }) => {
+      if (n === 2) return "next";
+      signal.addEventListener("abort", () => reasons.push(signal.reason));
+      await finish.promise;
+      return "too late";
+    },
+    { handlerTimeoutMs: 50 },
+  );
+  await during(worker, async () => {
+    const { id } = await client.enqueue("timeout", 1, { maxAttempts: 1 });
+    await events.until("failed");
+    expect(await client.job(id)).toMatchObject({
+      ...{
+        state: "dead",
+        errors: [{ error: "The handler did not finish within its time limit of 50 ms (handlerTimeoutMs)." }],
+      },
+    });
+    const second = client.call("timeout", 2);
+    await client.serverInfo();
+    expect(events.of("started")).toHaveLength(1);
+    finish.open();
+    expect(await second).toBe("next");
+  });
+  expect(reasons).toMatchObject([{ reason: "TIMEOUT" }]);
+});
+
+test("call: the result, the error of a job that died, and a limit on waiting", async () => {
+  const square = defineJob<number, number>("call", { maxAttempts: 1 });
+  const { worker, events } = make({ shutdownTimeoutMs: 0 });
+  worker.handle(square, (n, { signal }) => {
+    if (n < 0) throw new Error("negative");
+    return n > 0 ? n * n : new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+  });
+  await during(worker, async () => {
+    expect(await client.call(square, 7)).toBe(49);
+    await expect(client.call(square, -1)).rejects.toMatchObject({
+      ...{ reason: "JOB_FAILED", message: "negative", job: expect.stringMatching(/^job_/) },
+    });
+    const once = { requestId: "call-0", maxAttempts: 2 };
+    await expect(client.call(square, 0, { ...once, timeoutMs: 300 })).rejects.toMatchObject({ reason: "TIMEOUT" });
+    await client.enqueue(square, 0, once); // the time may have been over before the job was added
+    await events.until("started", 3);
+  });
+  // The handler ended because the worker stopped: that is no failure of the job.
+  expect(events.of("released")).toHaveLength(1);
+});
+
+test("a handler that blocks the event loop keeps its lease and is reported", async () => {
+  const { worker, events } = make({ leaseSeconds: 3 });
+  worker.handle("blocks", (ms) => {
+    const untilMs = performance.now() + (ms as number);
+    while (performance.now() < untilMs);
+    return "computed";
+  });
+  await during(worker, async () => {
+    await client.call("blocks", 0); // the thread for heartbeats starts with the first job
+    await expect.poll(async () => (await client.workers()).length).toBeGreaterThan(0);
+    const { id } = await client.enqueue("blocks", 4_500, { maxAttempts: 1 });
+    await events.until("acked", 2);
+    expect(await client.job(id)).toMatchObject({ state: "completed", result: "computed" });
+    const [{ jobs, forMs }] = await events.until("blocked");
+    expect(jobs).toEqual([id]);
+    expect(forMs).toBeGreaterThan(900);
+  });
+  expect(events.of("lease_lost")).toEqual([]);
+});
+
+test("probes and metrics", async () => {
+  const port = await freePort();
+  const free = createServer().listen(port, "127.0.0.1");
+  await once(free, "listening");
+  await expect(
+    make({ health: `127.0.0.1:${port}` })
+      .worker.handle("health", () => {})
+      .run(),
+  ).rejects.toThrow(/EADDRINUSE/);
+  free.close();
+  await once(free, "close");
+  const { worker, events } = make({ health: `127.0.0.1:${port}` });
+  const get = async (path: string) => {
+    const answer = await fetch(`http://127.0.0.1:${port}${path}`);
+    return [answer.status, await answer.text()] as const;
+  };
+  await during(
+    worker.handle("health", () => {}),
+    async () => {
+      await client.enqueue("health", 1);
+      await events.until("acked");
+      expect([await get("/livez"), await get("/readyz")]).toEqual([
+        [200, "ok\n"],
+        [200, "ok\n"],
+      ]);
+      const [, metrics] = await get("/metrics");
+      expect(metrics).toContain('corvo_worker_events_total{event="acked"} 1');
+      expect(metrics).toMatch(/^corvo_worker_slots 10$/m);
+      expect((await get("/"))[0]).toBe(404);
+    },
+  );
+  await expect(get("/livez")).rejects.toThrow();
+  expect(() => make({ health: "here" })).toThrow(/^Invalid health address "here"/);
+});

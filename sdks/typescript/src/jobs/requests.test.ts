@@ -1,0 +1,65 @@
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { connect } from "../client/node.js";
+import { jsonText } from "../core/json.js";
+import { defineJob } from "./job.js";
+import { enqueueRequest } from "./job-options.js";
+import { newRequestId } from "./requests.js";
+
+afterEach(() => void vi.unstubAllGlobals());
+
+test("options of the definition, then those of the call; what is not given is not sent", () => {
+  const mail = defineJob<{ to: string }>("mail", {
+    priority: "high",
+    maxAttempts: 5,
+    backoffBaseMs: 0,
+    tags: { team: "x" },
+  });
+  expect(
+    enqueueRequest(mail, { to: "a" }, { maxAttempts: 1, backoffMaxMs: Number.POSITIVE_INFINITY, expireAfterMs: 1.2 }),
+  ).toMatchObject({
+    queue: "mail",
+    payloadJson: '{"to":"a"}',
+    priority: "high",
+    maxRetries: 1,
+    retryBaseDelay: "0ms",
+    retryMaxDelay: "0s",
+    expireAfterMs: 2n,
+    tagsJson: '{"team":"x"}',
+    uniquePeriod: 0n,
+    requestId: "",
+  });
+  expect(enqueueRequest("q", undefined, {})).toMatchObject({ payloadJson: "", retryBaseDelay: "", retryMaxDelay: "" });
+  expect(enqueueRequest("q", null, { scheduledAt: new Date(1500) })).toMatchObject({
+    payloadJson: "null",
+    scheduledAt: { seconds: 1n, nanos: 500_000_000 },
+  });
+});
+
+test("what no server could take is refused here, by name", () => {
+  expect(() => enqueueRequest("q", () => 1, {})).toThrow("Invalid payload: a function cannot be serialized");
+  expect(() => enqueueRequest("q", 1, { backoffBaseMs: Number.NaN })).toThrow(
+    "Invalid backoffBaseMs NaN: use a finite number that is 0 or more.",
+  );
+  for (const maxAttempts of [Number.NaN, -1, 1.5, 1e9])
+    expect(() => enqueueRequest("q", 1, { maxAttempts })).toThrow(
+      `Invalid maxAttempts ${maxAttempts}: use a whole number from 0 to 1000000.`,
+    );
+  for (const url of ["", "nope", "ftp://corvo", "localhost:8080"])
+    expect(() => connect({ url })).toThrow(`Invalid server URL "${url}"`);
+  for (const url of ["ftp://ada:hunter2@corvo", "ftp://ada:hunter2/x@corvo", "ada:hunter2@x@corvo"])
+    expect(() => connect({ url })).toThrow('Invalid server URL "corvo"');
+  expect(() => enqueueRequest("q", 1, { expireAfterMs: -1 })).toThrow("Invalid expireAfterMs -1");
+  expect(() => enqueueRequest("q", 1, { scheduledAt: new Date("x") })).toThrow("Invalid scheduledAt");
+  expect(() => enqueueRequest("", 1, {})).toThrow("it has 0 bytes, and must have 1 to 255");
+  expect(() => defineJob("ü".repeat(128))).toThrow("has 256");
+  expect(() => jsonText(1n, "result")).toThrow("The result is a bigint");
+  expect(jsonText(undefined, "result")).toBe("");
+});
+
+test("request ids are random, also where randomUUID is missing", () => {
+  expect(newRequestId()).toMatch(/^corvo-sdk-[0-9a-f-]{36}$/);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  vi.stubGlobal("crypto", { getRandomValues: crypto.getRandomValues.bind(crypto) });
+  expect(newRequestId()).toMatch(/^corvo-sdk-[0-9a-f]{32}$/);
+  expect(newRequestId()).not.toBe(newRequestId());
+});

@@ -1,0 +1,323 @@
+// Sends frames on open HTTP/2 streams, which costs both ends much less than a request for each frame. This code runs for
+// every frame, so it writes the Connect protocol directly and uses the generated fast codec.
+
+import type { ClientHttp2Stream } from "node:http2";
+import { fromBinary } from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { contentTypeStreamProto, endStreamFromJson } from "@connectrpc/connect/protocol-connect";
+import { Writer } from "@corvo/gen/corvo/fast/runtime.js";
+import { FlowSchema } from "@corvo/gen/corvo/v1/flow_pb.js";
+import {
+  encodeLifecycleStreamRequest,
+  FetchBatchJobReader,
+  LifecycleStreamResponseReader,
+} from "@corvo/gen/corvo/v1/worker_fast.js";
+import {
+  AgentStateSchema,
+  type FetchBatchJob,
+  JobBatchSchema,
+  LifecycleStreamResponseSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { ProbeSchedule } from "../core/retry.js";
+import type { Endpoint } from "./endpoint.js";
+import { Frame, type FrameRequest, type FrameResponse, frameHeaders, frameMethod } from "./frames.js";
+import { cancelStream, type Http2Connection } from "./http2-connection.js";
+import { unavailable } from "./sockets.js";
+import type { Identity } from "./transport-options.js";
+
+/** By default nginx limits a request to 1 MiB, and all frames of a stream count as one request. */
+const streamBytesMax = 1000 * 1000;
+/** Every proxy is assumed to accept a call of this size. */
+const smallCallBytes = 4096;
+/** A new stream costs no round trip, so an idle one is ended long before a proxy's read timeout. */
+const idleSeconds = 5;
+/** A proxy that buffers requests never passes the probe on. */
+const probeSeconds = 5;
+/** A flag byte and a length precede each message. */
+const prefixBytes = 5;
+
+/** The streams to one server. Each carries one frame at a time, so that a long poll delays no other frame. */
+export class FrameStreams {
+  private readonly streams = new Set<FrameStream>();
+  /** The connection on which an empty frame was answered, with the headers that were accepted there. */
+  private proven: { connection: Http2Connection; headers: Record<string, string> } | undefined;
+  /**
+   * The size of the largest frame that has passed as a call. A larger one takes no stream: if that stream broke and a proxy
+   * rejected the retry as too large, the frame's outcome would stay unknown.
+   */
+  private passedBytes = smallCallBytes;
+  private isProbing = false;
+  private readonly probes = new ProbeSchedule();
+
+  constructor(
+    private readonly endpoint: Endpoint,
+    private readonly baseUrl: string,
+    private readonly identity: Identity,
+    /** Called with the response headers of each stream. */
+    private readonly onHeaders: (headers: Record<string, unknown>) => void,
+  ) {}
+
+  /** Returns undefined if streams are not known to work, or if the frame is too large for one. Nothing was sent then. */
+  send(frame: Frame): Promise<FrameResponse | undefined> | undefined {
+    const connection = this.endpoint.http2;
+    if (connection === undefined) return undefined;
+    if (connection !== this.proven?.connection) return void this.probe(connection);
+    if (!this.identity.canChange) return this.sendWith(connection, this.proven.headers, frame);
+    const waiting = new AbortController();
+    frame.whenCancelled(() => waiting.abort());
+    return this.identity
+      .headers(waiting.signal)
+      .then((headers) =>
+        frame.isCancelled || !connection.isOpen ? undefined : this.sendWith(connection, headers, frame),
+      );
+  }
+
+  private sendWith(
+    connection: Http2Connection,
+    headers: Record<string, string>,
+    frame: Frame,
+  ): Promise<FrameResponse> | undefined {
+    const bytes = encode(frame.request);
+    if (bytes.length > streamBytesMax) return undefined;
+    if (bytes.length > this.passedBytes) {
+      frame.onPassed = () => (this.passedBytes = Math.max(this.passedBytes, bytes.length));
+      return undefined;
+    }
+    for (const stream of this.streams) {
+      if (stream.isBusy) continue;
+      const fits = stream.bytesSent + bytes.length <= streamBytesMax;
+      if (fits && stream.connection === connection && stream.authorization === headers.authorization)
+        return stream.send(frame, bytes);
+      stream.end();
+    }
+    return this.open(connection, headers).send(frame, bytes);
+  }
+
+  private open(connection: Http2Connection, headers: Record<string, string>): FrameStream {
+    const { pathname } = new URL(`${this.baseUrl}/${frameMethod.parent.typeName}/${frameMethod.name}`);
+    const protocol = { "content-type": contentTypeStreamProto, "connect-protocol-version": "1" };
+    const request = connection.request(pathname, { ...headers, ...frameHeaders, ...protocol });
+    request.on("response", this.onHeaders);
+    const stream = new FrameStream(connection, request, headers.authorization, (hasFailed) => {
+      this.streams.delete(stream);
+      if (hasFailed) this.passedBytes = smallCallBytes; // The proxy may have a new limit.
+      if (hasFailed && this.proven?.connection === connection) this.proven = undefined;
+    });
+    this.streams.add(stream);
+    connection.onTick = () => {
+      for (const one of this.streams) if (one.connection === connection) one.tick();
+    };
+    return stream;
+  }
+
+  /**
+   * Sends an empty frame in the background. An outage says nothing about streams, so each probe needs a call that has
+   * succeeded since the last one.
+   */
+  private async probe(connection: Http2Connection): Promise<void> {
+    if (this.isProbing || !connection.hasServed || !this.probes.isDue) return;
+    this.isProbing = true;
+    try {
+      const headers = await this.identity.headers();
+      const frame = new Frame({});
+      const { error } = await this.open(connection, headers).send(frame, encode(frame.request), true);
+      if (error !== "") throw unavailable(error);
+      this.proven = { connection, headers };
+      this.probes.reset();
+    } catch {
+      connection.hasServed = false;
+      if (connection.isOpen) this.probes.failed();
+    }
+    this.isProbing = false;
+  }
+}
+
+interface Pending {
+  readonly requestId: number;
+  readonly isProbe: boolean;
+  readonly resolve: (response: FrameResponse) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+class FrameStream {
+  bytesSent = 0;
+  private pending: Pending | undefined;
+  /** Until the pending frame times out, or until the idle stream is ended. */
+  private secondsLeft = idleSeconds;
+  private unread: Buffer[] = [];
+  private unreadBytes = 0;
+  /** How many unread bytes the next step of parsing needs. */
+  private neededBytes = prefixBytes;
+
+  constructor(
+    readonly connection: Http2Connection,
+    private readonly stream: ClientHttp2Stream,
+    readonly authorization: string | undefined,
+    /** Called when the stream takes no more frames. `hasFailed` means that a frame got no response. */
+    private readonly onEnd: (hasFailed: boolean) => void,
+  ) {
+    stream.on("response", (head) => {
+      if (head[":status"] !== 200 || head["content-type"] !== contentTypeStreamProto)
+        this.fail(
+          unavailable(
+            `cannot open a streaming connection: the response has the HTTP status ${head[":status"]} and the content type ${head["content-type"] ?? "none"}. Check the server's URL and any proxy in between.`,
+          ),
+        );
+    });
+    stream.on("data", (chunk: Buffer) => this.read(chunk));
+    stream.on("error", (cause) => this.fail(unavailable(cause)));
+    for (const event of ["end", "close"]) stream.on(event, () => this.fail(undefined));
+  }
+
+  get isBusy(): boolean {
+    return this.pending !== undefined;
+  }
+
+  /** A probe does not keep the process alive. */
+  send(frame: Frame, bytes: Buffer, isProbe = false): Promise<FrameResponse> {
+    return new Promise((resolve, reject) => {
+      this.pending = { requestId: frame.request.requestId, isProbe, resolve, reject };
+      this.secondsLeft = isProbe ? probeSeconds : frame.timeoutMs / 1000;
+      this.bytesSent += bytes.length;
+      const { pending } = this;
+      frame.whenCancelled(() => {
+        if (this.pending !== pending) return;
+        this.takePending()?.reject(new ConnectError("the request was cancelled", Code.Canceled));
+        this.fail(undefined);
+      });
+      if (!isProbe) this.connection.hold();
+      this.stream.write(bytes);
+    });
+  }
+
+  tick(): void {
+    const isDue = --this.secondsLeft < 0;
+    if (!this.isBusy && (isDue || !this.connection.isOpen)) this.end();
+    else if (isDue) this.fail(new ConnectError("the server did not respond in time", Code.DeadlineExceeded));
+  }
+
+  /** Ends an idle stream in the regular way. */
+  end(): void {
+    this.onEnd(false);
+    this.stream.end();
+  }
+
+  private read(chunk: Buffer): void {
+    this.unread.push(chunk);
+    this.unreadBytes += chunk.length;
+    while (this.unreadBytes >= this.neededBytes && !this.stream.destroyed) {
+      const bytes = this.unread.length === 1 ? this.unread[0] : Buffer.concat(this.unread);
+      const end = prefixBytes + bytes.readUInt32BE(1);
+      if (bytes.length < end) {
+        this.unread = [bytes];
+        this.neededBytes = end;
+        return;
+      }
+      this.unread = bytes.length > end ? [bytes.subarray(end)] : [];
+      this.unreadBytes -= end;
+      this.neededBytes = prefixBytes;
+      try {
+        if (bytes[0] === 0) this.receive(bytes, end);
+        else this.fail(endStreamFromJson(bytes.subarray(prefixBytes, end)).error, true);
+      } catch (cause) {
+        this.fail(unavailable(cause));
+      }
+    }
+  }
+
+  private receive(bytes: Buffer, end: number): void {
+    const { requestId } = responseReader.read(bytes, prefixBytes, end);
+    // An earlier response that comes twice must not pass for this one. A node that does not lead responds without a number.
+    if (requestId !== this.pending?.requestId && requestId !== 0) return;
+    const response = decode(responseReader, bytes);
+    this.takePending()?.resolve(response);
+    this.secondsLeft = idleSeconds;
+    if (response.error === "NOT_LEADER" || !this.connection.isOpen) this.end();
+  }
+
+  /** `isOrderly` means that the server has ended the stream itself, so it needs no reset. */
+  private fail(error: ConnectError | undefined, isOrderly = false): void {
+    const pending = this.takePending();
+    this.onEnd(pending !== undefined);
+    pending?.reject(error ?? unavailable("the server closed the stream before it responded"));
+    if (isOrderly) this.stream.end();
+    else if (!this.stream.destroyed && !(this.stream.readableEnded && this.stream.writableEnded))
+      cancelStream(this.stream);
+  }
+
+  private takePending(): Pending | undefined {
+    const { pending } = this;
+    this.pending = undefined;
+    if (pending && !pending.isProbe) this.connection.release();
+    return pending;
+  }
+}
+
+let writer = new Writer();
+const responseReader = new LifecycleStreamResponseReader();
+const jobReader = new FetchBatchJobReader();
+
+/** Returns the same bytes as a unary call would send, which the server requires of a repeated frame. */
+function encode(request: FrameRequest): Buffer {
+  writer.pos = prefixBytes;
+  encodeLifecycleStreamRequest(writer, request);
+  const bytes = Buffer.from(writer.view());
+  bytes.writeUInt32BE(bytes.length - prefixBytes, 1);
+  if (writer.buf.length > 4 * streamBytesMax) writer = new Writer();
+  return bytes;
+}
+
+function decode(r: LifecycleStreamResponseReader, bytes: Buffer): FrameResponse {
+  // Errors are rare, and only they have the remaining fields.
+  if (r.errorEnd > r.errorStart) return fromBinary(LifecycleStreamResponseSchema, bytes.subarray(r.start, r.end));
+  const response: FrameResponse = {
+    error: "",
+    jobs: [],
+    outcomes: [],
+    enqueuedJobIds: [],
+    enqueueOutcomes: [],
+    enqueueErrors: [],
+    ackErrors: [],
+    leaseRevision: r.hasLeaseRevision ? BigInt(r.leaseRevision) : undefined,
+    queueSetId: r.queueSetIdEnd > 0 ? bytes.toString("utf8", r.queueSetIdStart, r.queueSetIdEnd) : undefined,
+  };
+  for (let i = 0; i < r.jobsCount; i++)
+    response.jobs.push(decodeJob(jobReader.read(bytes, r.jobsStart[i], r.jobsEnd[i]), bytes));
+  for (let i = 0; i < r.outcomesCount; i++) response.outcomes.push(r.outcomes[i]);
+  for (let i = 0; i < r.enqueueOutcomesCount; i++) response.enqueueOutcomes.push(r.enqueueOutcomes[i]);
+  for (let i = 0; i < r.enqueuedJobIdsCount; i++)
+    response.enqueuedJobIds.push(text(bytes, r.enqueuedJobIdsStart[i], r.enqueuedJobIdsEnd[i]));
+  return response;
+}
+
+function decodeJob(r: FetchBatchJobReader, bytes: Buffer): FetchBatchJob {
+  return {
+    $typeName: "corvo.v1.FetchBatchJob",
+    jobId: text(bytes, r.jobIdStart, r.jobIdEnd),
+    queue: text(bytes, r.queueStart, r.queueEnd),
+    payloadJson: text(bytes, r.payloadJsonStart, r.payloadJsonEnd),
+    attempt: r.attempt,
+    maxRetries: r.maxRetries,
+    leaseDuration: r.leaseDuration,
+    checkpointJson: text(bytes, r.checkpointJsonStart, r.checkpointJsonEnd),
+    tagsJson: text(bytes, r.tagsJsonStart, r.tagsJsonEnd),
+    agent: r.hasAgent ? fromBinary(AgentStateSchema, bytes.subarray(r.agentStart, r.agentEnd)) : undefined,
+    fence: BigInt(r.fence),
+    revisionNote: text(bytes, r.revisionNoteStart, r.revisionNoteEnd),
+    releases: r.releases,
+    traceparent: text(bytes, r.traceparentStart, r.traceparentEnd),
+    startNow: r.startNow,
+    flow: r.hasFlow ? fromBinary(FlowSchema, bytes.subarray(r.flowStart, r.flowEnd)) : undefined,
+    timeLimitMs: BigInt(r.timeLimitMs),
+    stepsCursor: text(bytes, r.stepsCursorStart, r.stepsCursorEnd),
+    attemptsBefore: r.attemptsBefore,
+    outputPosition: text(bytes, r.outputPositionStart, r.outputPositionEnd),
+    idempotencyKey: text(bytes, r.idempotencyKeyStart, r.idempotencyKeyEnd),
+    uniqueKey: text(bytes, r.uniqueKeyStart, r.uniqueKeyEnd),
+    batch: r.hasBatch ? fromBinary(JobBatchSchema, bytes.subarray(r.batchStart, r.batchEnd)) : undefined,
+    dueMs: r.dueMs === 0 ? 0n : BigInt(r.dueMs),
+  };
+}
+
+const text = (bytes: Buffer, start: number, end: number): string =>
+  end > start ? bytes.toString(undefined, start, end) : "";

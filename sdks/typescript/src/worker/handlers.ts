@@ -1,0 +1,45 @@
+// A worker's handlers. Each is stored under a queue's name or a pattern. Only a pattern contains `*`, because the SDK
+// rejects such a queue name.
+
+import { checkOptions } from "../core/option-names.js";
+import { matchesPattern } from "../core/queue-pattern.js";
+import type { Handling } from "./attempt.js";
+
+/** Selects all queues whose names match a pattern. */
+export interface QueuePattern {
+  /** A queue name in which `*` matches any text, for example `thumbnails.*`. */
+  readonly pattern: string;
+}
+
+/** A worker with more queues than this sends them once as a queue set, instead of naming them in every request. */
+const listedQueuesMax = 16;
+
+export const isPattern = (key: string): boolean => key.includes("*");
+
+export function checkedPattern(given: QueuePattern): string {
+  checkOptions("a pattern", given, { pattern: true });
+  if (typeof given.pattern === "string" && isPattern(given.pattern)) return given.pattern;
+  throw new RangeError(`Invalid pattern "${given.pattern}": it must contain "*", as in "thumbnails.*".`);
+}
+
+export class Handlers {
+  /** All handlers in the order in which they were added. */
+  readonly all = new Map<string, Handling>();
+  /** The longest pattern comes first. */
+  readonly patterns: string[] = [];
+  /** The first few queues, which heartbeats report. The server knows the others from the queue set. */
+  readonly listed: string[] = [];
+
+  add(key: string, handling: Handling): void {
+    this.all.set(key, handling);
+    if (isPattern(key)) {
+      this.patterns.push(key);
+      this.patterns.sort((a, b) => [...b].length - [...a].length);
+    } else if (this.listed.length < listedQueuesMax) this.listed.push(key);
+  }
+
+  /** Returns the queue's own handler, or else that of the longest matching pattern. */
+  get(queue: string): Handling | undefined {
+    return this.all.get(queue) ?? this.all.get(this.patterns.find((pattern) => matchesPattern(pattern, queue)) ?? "");
+  }
+}

@@ -1,0 +1,193 @@
+// Buffers the output of one delivery and sends it in order. Output never fails a job, so nothing here throws: whatever
+// cannot be stored is replaced by a warning.
+import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
+import { type CorvoError, isLeaseLost } from "../core/errors.js";
+import { currentStep } from "../core/job-scope.js";
+import { jsonText } from "../core/json.js";
+import type { LogLevel } from "../jobs/job-records.js";
+import { describe } from "../steps/failure.js";
+import type { OutputCalls } from "../steps/step-api.js";
+import { isServerFull } from "../steps/step-backend.js";
+import { itemBytesMin, takeBatch, totalBytes } from "../transport/batcher.js";
+import type { Delivery } from "./delivery.js";
+import { OutputReplay } from "./output-replay.js";
+
+const entryBytesMax = 64 * 1024;
+/** Text of this length fits into an entry, because a UTF-16 unit takes at most 3 bytes. */
+const textLengthMax = 20_000;
+const bufferBytesMax = 8 * 1024 * 1024;
+
+export interface Entry {
+  kind: OutputKind;
+  step: string;
+  text: string;
+  dataJson?: string;
+  level?: LogLevel;
+  reset?: boolean;
+  /** Describes the text and data outside of steps, up to and including this entry. */
+  position?: string;
+}
+
+export class Output {
+  readonly replay: OutputReplay;
+  private buffer: { entry: Entry; bytes: number }[] = [];
+  private bufferBytes = 0;
+  private isOverflowing = false;
+  /** The number of entries that have been sent under this lease. */
+  private offset = 0;
+  /** The steps that have written text or data. The first entry of any other step resets what it wrote before. */
+  private readonly started = new Set<string>();
+  /** The latest flush, until it has finished. */
+  private flushing: Promise<void> | undefined;
+  private isFlushQueued = false;
+  private hasWarned = false;
+
+  constructor(private readonly delivery: Delivery) {
+    this.replay = new OutputReplay(delivery, (entry) => this.accept(entry));
+  }
+
+  write(step: string, text: string): void {
+    if (text === "" && step !== "" && !this.started.has(step)) this.add({ kind: OutputKind.TEXT, step, text });
+    for (let rest = text; rest !== ""; ) {
+      const piece = prefix(rest);
+      this.add({ kind: OutputKind.TEXT, step, text: piece });
+      rest = rest.slice(piece.length);
+    }
+  }
+
+  data(step: string, value: unknown): void {
+    const dataJson = this.serialized(step, () => jsonText(value ?? null, "value"), entryBytesMax);
+    if (dataJson) this.add({ kind: OutputKind.DATA, step, text: "", dataJson });
+  }
+
+  log(step: string, level: LogLevel, message: string, fields?: object): void {
+    const text = message.length > textLengthMax ? `${prefix(message)} [truncated]` : message;
+    const room = entryBytesMax - Buffer.byteLength(text);
+    const dataJson = fields && this.serialized(step, () => JSON.stringify(fields, loggable), room);
+    this.add({ kind: OutputKind.LOG, step, text, level, dataJson });
+  }
+
+  /** Resolves when everything that was written so far has been sent, or returns undefined if it already has. */
+  flush(): Promise<void> | undefined {
+    if (this.buffer.length === 0 || this.isFlushQueued) return this.flushing;
+    this.isFlushQueued = true;
+    const flushing: Promise<void> = Promise.resolve(this.flushing).then(async () => {
+      this.isFlushQueued = false;
+      await this.sendBuffer();
+      if (this.flushing === flushing) this.flushing = undefined;
+    });
+    this.flushing = flushing;
+    return flushing;
+  }
+
+  private serialized(step: string, serialize: () => string, bytesMax: number): string | undefined {
+    try {
+      const json = serialize();
+      if (Buffer.byteLength(json) <= bytesMax) return json;
+      throw new RangeError(`It has ${Buffer.byteLength(json)} bytes, and an entry can have ${entryBytesMax}.`);
+    } catch (thrown) {
+      this.log(step, "warn", `A value was left out of the output. ${describe(thrown).error}`);
+      return undefined;
+    }
+  }
+
+  private add(entry: Entry): void {
+    if (entry.step === "") this.replay.add(entry);
+    else this.accept(entry);
+  }
+
+  private accept(entry: Entry): void {
+    const { state, acknowledged, backend } = this.delivery;
+    if (state !== "running" || acknowledged) return;
+    backend.flushSoon(this);
+    if (this.bufferBytes < bufferBytesMax) return this.push(entry);
+    const text = "Some output was dropped, because the job wrote it faster than the worker could send it.";
+    if (!this.isOverflowing) this.push({ kind: OutputKind.LOG, step: entry.step, level: "warn", text });
+    this.isOverflowing = true;
+  }
+
+  private push(entry: Entry): void {
+    let bytes = Buffer.byteLength(entry.text) + Buffer.byteLength(entry.dataJson ?? "");
+    const last = this.buffer.at(-1);
+    const continues =
+      entry.kind === OutputKind.TEXT && last?.entry.kind === entry.kind && last.entry.step === entry.step;
+    if (continues && last.bytes + bytes <= entryBytesMax) {
+      last.entry.text += entry.text;
+      last.entry.position = entry.position;
+      last.bytes += bytes;
+    } else {
+      const hasStarted = this.started.has(entry.step) || (entry.step === "" && this.replay.isContinuing);
+      entry.reset = entry.kind !== OutputKind.LOG && !hasStarted;
+      if (entry.reset) this.started.add(entry.step);
+      bytes += itemBytesMin + 3 * entry.step.length;
+      this.buffer.push({ entry, bytes });
+    }
+    this.bufferBytes += bytes;
+  }
+
+  private async sendBuffer(): Promise<void> {
+    const { job, backend } = this.delivery;
+    const unsent = this.buffer;
+    this.buffer = [];
+    this.bufferBytes = 0;
+    this.isOverflowing = false;
+    while (unsent.length > 0) {
+      const batch = takeBatch(unsent);
+      const entries = batch.map(({ entry }) => entry);
+      const position = entries.findLast((entry) => entry.position)?.position;
+      const chunk = { jobId: job.id, fence: BigInt(job.fence), offset: this.offset, entries, position };
+      this.offset += entries.length;
+      await backend.append(chunk, totalBytes(batch)).catch((error) => this.warn(error));
+    }
+  }
+
+  private warn(error: CorvoError): void {
+    if (this.hasWarned || isLeaseLost(error) || isServerFull(error) || error.reason === "CANCELLED") return;
+    this.hasWarned = true;
+    process.emitWarning(`Could not store the output of job ${this.delivery.job.id}: ${error.message}`, "CorvoWarning");
+  }
+}
+
+/** The output calls of a handler or a step. They are getters, so that you can destructure them and unused calls are free. */
+export class OutputWriter implements OutputCalls {
+  readonly #delivery: Delivery;
+  readonly #step: string | undefined;
+
+  /** Without `step`, each entry belongs to the step whose function is the caller. */
+  constructor(delivery: Delivery, step?: string) {
+    this.#delivery = delivery;
+    this.#step = step;
+  }
+
+  get write(): OutputCalls["write"] {
+    // Streams of tokens often have chunks without text.
+    return (text) => this.#delivery.openOutput().write(this.#stepName(), asText(text ?? ""));
+  }
+
+  get data(): OutputCalls["data"] {
+    return (value) => this.#delivery.openOutput().data(this.#stepName(), value);
+  }
+
+  get log(): OutputCalls["log"] {
+    const at = (level: LogLevel) => (message: string, fields?: object) =>
+      this.#delivery.openOutput().log(this.#stepName(), level, asText(message), fields);
+    return Object.assign(at("info"), { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") });
+  }
+
+  #stepName(): string {
+    return this.#step ?? currentStep(this.#delivery);
+  }
+}
+
+const asText = (value: unknown): string => (typeof value === "string" ? value : describe(value).error);
+
+/** Returns as much of the text as fits into an entry, without cutting a surrogate pair in half. */
+function prefix(text: string): string {
+  return text.slice(0, (text.codePointAt(textLengthMax - 1) ?? 0) > 0xffff ? textLengthMax - 1 : textLengthMax);
+}
+
+/** Converts the values that are common in log fields, but that JSON would lose or reject. */
+function loggable(_key: string, value: unknown): unknown {
+  if (value instanceof Error) return value.stack ?? value.message;
+  return typeof value === "bigint" ? String(value) : value;
+}

@@ -1,0 +1,465 @@
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { CorvoError, connect, defineJob, type JobContext, outcome, Worker, type WorkerOptions } from "../index.js";
+import { CuttingProxy } from "../testing/cutting-proxy.js";
+import { during, Events, gate } from "../testing/events.js";
+import { TestServer } from "../testing/server.js";
+import { sdkVersion } from "../transport/transport-options.js";
+
+let server: TestServer;
+let client: ReturnType<typeof connect>;
+beforeAll(async () => {
+  server = await TestServer.start();
+  client = connect({ url: server.url });
+});
+afterAll(async () => {
+  client.close();
+  await server.end();
+});
+
+function make(options: WorkerOptions = {}): { worker: Worker; events: Events } {
+  const events = new Events();
+  return { worker: new Worker(client, { shutdownSignals: false, onEvent: events.onEvent, ...options }), events };
+}
+const queueNamed = async (name: string) => (await client.queues()).find((queue) => queue.name === name);
+
+test("does jobs of several kinds and stores what their handlers return", async () => {
+  const add = defineJob<{ a: number; b: number }, { sum: number }>("add");
+  const note = defineJob<string>("note");
+  const { worker, events } = make();
+  const noted: string[] = [];
+  worker.handle(add, ({ a, b }) => ({ sum: a + b }));
+  worker.handle(note, async (text, { job, fence }) => {
+    noted.push(`${text} ${job.attempt} ${typeof fence}`);
+  });
+  const ids = await during(worker, async () => {
+    const added = [await client.enqueue(add, { a: 1, b: 2 }), await client.enqueue(note, "hello")];
+    await events.until("acked", 2);
+    return added.map(({ id }) => id);
+  });
+  expect(noted).toEqual(["hello 1 number"]);
+  expect((await client.jobs(ids)).map(({ state, result }) => [state, result])).toEqual([
+    ["completed", { sum: 3 }],
+    ["completed", {}], // nothing returned
+  ]);
+  expect(events.aboutJobs.sort()).toEqual(["acked", "acked", "started", "started"]);
+});
+
+test("an idle worker is listed with what it says about itself", async () => {
+  const { worker } = make({ workerId: "idle-one", hostname: "far", concurrency: 7, leaseSeconds: 3 });
+  worker.handle("facts-a", () => 1).handle("facts-b", () => 2);
+  await during(worker, async () => {
+    const listed = async () => (await client.workers()).find(({ id }) => id === "idle-one");
+    await expect.poll(listed).toMatchObject({
+      ...{ id: "idle-one", hostname: "far", queues: ["facts-a", "facts-b"], active: 0 },
+      ...{ sdk: "corvo-typescript", sdkVersion, slots: 7 },
+    });
+    const first = (await listed())!;
+    await expect.poll(async () => (await listed())!.lastHeartbeatAt > first.lastHeartbeatAt).toBe(true);
+    expect((await listed())!.startedAt).toEqual(first.startedAt);
+  });
+});
+
+test("a handler knows until when the server has promised its job", async () => {
+  const { worker, events } = make();
+  worker.handle("promised", async (_, context) => {
+    const before = context.leaseExpiresAt;
+    await context.progress({ half: true });
+    return {
+      before: before ?? null,
+      after: context.leaseExpiresAt,
+      kept: (await client.job(context.job.id)).leaseExpiresAt,
+    };
+  });
+  const id = await during(worker, async () => {
+    const { id } = await client.enqueue("promised", 1);
+    await events.until("acked");
+    return id;
+  });
+  const result = (await client.job(id)).result as { before: null; after: string; kept: string };
+  expect(result).toEqual({ before: null, after: expect.any(String), kept: result.after });
+});
+
+test("a quiet worker finishes what it has and fetches nothing until it is resumed; one that is told to stop leaves", async () => {
+  const { worker, events } = make({ workerId: "told", leaseSeconds: 3, waitMs: 60_000 });
+  const finish = gate();
+  worker.handle("told", () => finish.promise);
+  const first = await client.enqueue("told", 1);
+  const run = worker.run();
+  await events.until("started");
+  await client.quietWorker("told");
+  await events.until("ordered");
+  const second = await client.enqueue("told", 2);
+  finish.open();
+  await events.until("acked");
+  expect(await client.workers()).toContainEqual(
+    expect.objectContaining({ id: "told", order: "quiet", capabilities: ["quiet", "stop"] }),
+  );
+  expect((await client.job(second.id)).state).toBe("pending");
+  await client.resumeWorker("told");
+  await events.until("acked", 2);
+  await client.stopWorker("told");
+  await run;
+  expect(events.of("ordered").map(({ order }) => order)).toEqual(["quiet", "", "stop"]);
+  expect((await client.jobs([first.id, second.id])).map(({ state }) => state)).toEqual(["completed", "completed"]);
+  expect((await client.workers()).map(({ id }) => id)).not.toContain("told");
+  // It has said that it leaves: the order was for it and not for the next of that name.
+  await client.enqueue("told", 3);
+  expect(await client.fetch(["told"], { workerId: "told", waitMs: 0 })).toHaveLength(1);
+  expect((await client.workers()).find(({ id }) => id === "told")?.order).toBe("");
+  await expect(client.stopWorker("nobody")).rejects.toMatchObject({ reason: "NOT_FOUND", field: "id" });
+});
+
+test("a handler that throws fails the attempt with its words; the next one finds the checkpoint", async () => {
+  const { worker, events } = make();
+  const checkpoints: unknown[] = [];
+  worker.handle("throws", async (payload, context) => {
+    checkpoints.push(context.job.checkpoint);
+    await context.checkpoint({ page: context.job.attempt });
+    await context.progress({ percent: 50 });
+    if (context.job.attempt === 1) throw new Error(`cannot do ${JSON.stringify(payload)}`);
+    if (context.job.attempt === 2) throw { status: 503 };
+    return 1n;
+  });
+  const id = await during(worker, async () => {
+    const { id } = await client.enqueue("throws", [1], { backoff: "none" });
+    await events.until("failed", 3);
+    return id;
+  });
+  expect(checkpoints).toEqual([undefined, { page: 1 }, { page: 2 }]);
+  const job = await client.job(id);
+  expect(job).toMatchObject({ state: "dead", attempt: 3, checkpoint: { page: 3 }, progress: { percent: 50 } });
+  expect(job.errors.map(({ error }) => error)).toEqual([
+    "cannot do [1]",
+    "{ status: 503 }",
+    expect.stringContaining("is a bigint"),
+  ]);
+  expect(job.errors[0].backtrace).toContain("worker.system.test.ts");
+  expect(events.of("failed").map(({ status }) => status)).toEqual(["retrying", "retrying", "dead"]);
+});
+
+test("a result that is too large ends its job after one attempt; its neighbours are acknowledged", async () => {
+  const { worker, events } = make();
+  worker.handle("large", (bytes) => "x".repeat(bytes as number));
+  const ids = await during(worker, async () => {
+    const added = await client.enqueueMany(
+      [1, 300_000, 2, 5_000_000].map((bytes) => ({ job: "large", payload: bytes })),
+    );
+    await Promise.all([events.until("acked", 2), events.until("failed", 2)]);
+    return added.map(({ id }) => id);
+  });
+  const jobs = await client.jobs(ids);
+  expect(jobs.map(({ state }) => state)).toEqual(["completed", "dead", "completed", "dead"]);
+  expect(jobs[1].errors).toMatchObject([{ error: expect.stringContaining("300002 bytes, and the limit is 262144") }]);
+  expect(jobs[3].errors).toMatchObject([{ error: expect.stringContaining("5000002 bytes") }]);
+});
+
+test("a cancelled job fires its handler's signal by the next word of the server; its result counts for nothing", async () => {
+  const { worker, events } = make({ leaseSeconds: 3 });
+  const begun = gate<JobContext>();
+  const aborted = gate<unknown>();
+  worker.handle("cancelled", async (_, context) => {
+    context.signal.addEventListener("abort", () => aborted.open(context.signal.reason));
+    begun.open(context);
+    await aborted.promise;
+    await expect(context.progress({ still: "here" })).rejects.toMatchObject({ reason: "LEASE_LOST" });
+    void context.checkpoint({ not: "awaited" });
+    return "too late";
+  });
+  const id = await during(worker, async () => {
+    const { id } = await client.enqueue("cancelled", 1);
+    await begun.promise;
+    expect(await client.cancel(id)).toBe("cancelling");
+    expect(await aborted.promise).toBeInstanceOf(CorvoError); // a heartbeat is due after a second
+    await events.until("lease_lost");
+    return id;
+  });
+  expect(await client.job(id)).toMatchObject({ state: "cancelled", result: undefined });
+  expect(events.aboutJobs).toEqual(["started", "lease_lost"]);
+});
+
+test("an acknowledgement that took effect and whose answer was lost counts once, and the worker knows", async () => {
+  const proxy = await CuttingProxy.start(server.address);
+  const through = connect({ url: proxy.url, backoff: { baseMs: 1, capMs: 10 } });
+  const events = new Events();
+  const finish = gate();
+  const worker = new Worker(through, { shutdownSignals: false, onEvent: events.onEvent }).handle(
+    "unheard",
+    () => finish.promise,
+  );
+  const { id } = await client.enqueue("unheard", 1);
+  await during(worker, async () => {
+    await events.until("started");
+    proxy.mute = true;
+    finish.open();
+    for await (const _ of client.subscribe({ jobIds: [id], types: ["completed"] })) break;
+    proxy.mute = false;
+    proxy.cut();
+    await events.until("acked");
+  });
+  expect(events.of("acked")).toHaveLength(1);
+  expect(events.of("ack_refused")).toEqual([]);
+  expect(events.of("connection_lost").map((event) => event.during)).toContain("ack");
+  through.close();
+  await proxy.end();
+});
+
+test("fetches no more than it may: hands, then prefetch", async () => {
+  const { worker, events } = make({ concurrency: 2, prefetch: 3 });
+  const open = gate();
+  worker.handle("bounds", () => open.promise);
+  await client.enqueueMany(Array.from({ length: 12 }, (_, n) => ({ job: "bounds", payload: n })));
+  await during(worker, async () => {
+    await events.until("started", 2);
+    expect(await queueNamed("bounds")).toMatchObject({ active: 5, pending: 7 });
+    expect(events.of("started")).toHaveLength(2);
+    open.open();
+    await events.until("acked", 12);
+  });
+  expect(await queueNamed("bounds")).toMatchObject({ active: 0, completed: 12 });
+});
+
+test("several queues: each in turn, or strictly in their order", async () => {
+  const orderOf = async (order: "fair" | "strict"): Promise<string> => {
+    const { worker, events } = make({ concurrency: 1, prefetch: 0, order });
+    const names = ["a", "b", "c"].map((name) => `${order}.${name}`);
+    for (const name of names) worker.handle(name, () => {});
+    await client.enqueueMany(names.flatMap((job) => [1, 2].map((payload) => ({ job, payload }))));
+    await during(worker, () => events.until("acked", 6));
+    return events
+      .of("started")
+      .map(({ job }) => job.queue.at(-1))
+      .join("");
+  };
+  expect(await orderOf("fair")).toBe("abcabc");
+  expect(await orderOf("strict")).toBe("aabbcc");
+});
+
+test("an idle worker stops at once, and the server grants it nothing any more", { timeout: 50_000 }, async () => {
+  const { worker } = make({ waitMs: 60_000, shutdownTimeoutMs: 60_000 }); // both are longer than the test may take
+  worker.handle("idle", () => {});
+  const run = worker.run();
+  await client.serverInfo(); // the same connection: the fetch has arrived
+  const { stop } = worker; // as a listener gets it
+  stop();
+  await run;
+  await client.serverInfo();
+  const { id } = await client.enqueue("idle", 1);
+  expect((await client.job(id)).state).toBe("pending");
+});
+
+test("stopping finishes the running job, and releases the jobs that were fetched ahead at once", async () => {
+  const { worker, events } = make({ concurrency: 1, prefetch: 4 });
+  worker.handle("finish", async () => {
+    worker.stop();
+    await events.until("released", 4);
+  });
+  await client.enqueueMany(Array.from({ length: 5 }, (_, n) => ({ job: "finish", payload: n })));
+  await worker.run();
+  expect(await queueNamed("finish")).toMatchObject({ completed: 1, active: 0, pending: 4 });
+  expect(await client.fetch(["finish"], { count: 4 })).toMatchObject(Array(4).fill({ attempt: 1, releases: 0 }));
+});
+
+test("a handler can complete its job with artifacts, and all that is returned about it can be serialized", async () => {
+  const { worker, events } = make();
+  const artifacts = [{ name: "report", url: "https://files.example/1" }];
+  worker.handle("artifacts", () => outcome.complete({ pages: 2 }, { artifacts }));
+  const { id } = await client.enqueue("artifacts", 1, { priority: "7" });
+  await during(worker, () => events.until("acked"));
+  const all = [await client.job(id), await client.events({ jobIds: [id] }), await client.status(), events.all];
+  expect(JSON.parse(JSON.stringify(all))[0]).toMatchObject({
+    priority: "7",
+    payload: 1,
+    result: { pages: 2 },
+    artifacts,
+  });
+});
+
+test("what does not finish in time is told by its signal and given back, unless it has a single attempt", async () => {
+  const { worker, events } = make({ shutdownTimeoutMs: 50 });
+  const reasons: unknown[] = [];
+  worker.handle("hangs", (_, { signal }) => {
+    signal.addEventListener("abort", () => reasons.push(signal.reason));
+    if (events.of("started").length === 2) worker.stop();
+    return new Promise(() => {});
+  });
+  const [first, last] = await client.enqueueMany([
+    { job: "hangs", payload: 1, options: { backoff: "none" } },
+    { job: "hangs", payload: 2, options: { maxAttempts: 1 } },
+  ]);
+  await worker.run();
+  expect(reasons).toMatchObject([{ reason: "SHUTDOWN" }, { reason: "SHUTDOWN" }]);
+  expect(events.aboutJobs.sort()).toEqual(["failed", "given_up", "given_up", "released", "started", "started"]);
+  expect(await client.job(first.id)).toMatchObject({ state: "pending", attempt: 0, errors: [] });
+  expect(await client.job(last.id)).toMatchObject({ state: "dead", attempt: 1 });
+});
+
+test.each([
+  ["onError", "pending"],
+  ["a step's onError", "pending"],
+  ["middleware", "pending"],
+  ["the handler", "dead"],
+])("if %s discards an error after a shutdown, the job is %s", async (who, state) => {
+  const { worker } = make({ shutdownTimeoutMs: 0 });
+  const work = ({ signal }: { signal: AbortSignal }) => {
+    worker.stop();
+    const error = () => (who === "the handler" ? outcome.discard({ cause: signal.reason }) : new Error("killed"));
+    return new Promise((_, reject) => signal.addEventListener("abort", () => reject(error())));
+  };
+  if (who === "middleware") worker.use((_, next) => next().catch(() => outcome.discard()));
+  const queue = `discards.${who.replace(/\W/g, "-")}`;
+  worker.handle(queue, (_, job) => (who.includes("step") ? job.step("work", work) : work(job)), {
+    onError: () => outcome.discard(),
+  });
+  const { id } = await client.enqueue(queue, 1);
+  await worker.run();
+  expect(await client.job(id)).toMatchObject({ state, attempt: state === "dead" ? 1 : 0 });
+});
+
+test.each(["cut-off", "refused"])("a step cancels its job at a shutdown, beside a %s step", async (other) => {
+  const { worker } = make({ shutdownTimeoutMs: other === "refused" ? 30_000 : 0 });
+  const [first, second] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const halted = Promise.withResolvers<void>();
+  worker.handle(`chooses.${other}`, (_, { step }) => {
+    const choose = async () => {
+      first.resolve();
+      await halted.promise;
+      await new Promise(setImmediate);
+      return outcome.cancel();
+    };
+    const hang = async ({ signal }: { signal: AbortSignal }) => {
+      second.resolve();
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      halted.resolve();
+      throw signal.reason;
+    };
+    const branch = async () => {
+      if (other === "refused") {
+        await step("stop", () => first.promise.then(() => void worker.stop()));
+        halted.resolve();
+      }
+      await step("other", hang);
+    };
+    return Promise.all([branch(), step("choose", choose)]);
+  });
+  void Promise.all([first.promise, second.promise]).then(() => worker.stop());
+  const { id } = await client.enqueue(`chooses.${other}`, 1);
+  await worker.run();
+  expect(await client.job(id)).toMatchObject({ state: "cancelled" });
+});
+
+test("a step with one attempt snoozes after another step has lost a race", async () => {
+  const { worker } = make();
+  const snoozed = Promise.withResolvers<void>();
+  worker.handle("race-then-snooze", async (_, { job, step }) => {
+    await Promise.race([step("slow", () => snoozed.promise), step("fast", () => 1)]);
+    await step("charge", () => {
+      snoozed.resolve();
+      if (job.releases === 0) throw outcome.snooze({ delayMs: 1 });
+    });
+  });
+  const { id } = await client.enqueue("race-then-snooze", 1, { maxAttempts: 1 });
+  const running = worker.run();
+  const finished = await client.finished(id).finally(() => worker.stop());
+  await running;
+  expect(finished).toMatchObject({ state: "completed" });
+});
+
+test("a handler that is told to stop can store where it is", async () => {
+  const { worker, events } = make({ shutdownTimeoutMs: 0 });
+  worker.handle("last-words", async (_, { signal, checkpoint }) => {
+    const told = new Promise((resolve) => signal.addEventListener("abort", resolve));
+    worker.stop();
+    await told;
+    await checkpoint({ page: 9 });
+    throw signal.reason;
+  });
+  const { id } = await client.enqueue("last-words", 1, { maxAttempts: 1 });
+  await worker.run();
+  expect(events.aboutJobs).toEqual(["started", "released"]);
+  expect(await client.job(id)).toMatchObject({ state: "pending", attempt: 0, errors: [], checkpoint: { page: 9 } });
+});
+
+test("a handler may take its context apart", async () => {
+  const { worker, events } = make();
+  worker.handle("apart", async (_, { job, fence, signal, checkpoint, progress, usage, commit }) => {
+    await checkpoint({ page: 1 });
+    await progress({ percent: 50 });
+    expect(await usage({ costUsd: 0.5 })).toBe(false);
+    await commit({ result: { fence: String(fence), same: fence === job.fence, aborted: signal.aborted } });
+  });
+  const id = await during(worker, async () => {
+    const { id } = await client.enqueue("apart", 1, { maxAttempts: 1 });
+    await Promise.race([events.until("acked"), events.until("failed")]);
+    return id;
+  });
+  expect(await client.job(id)).toMatchObject({
+    ...{ state: "completed", errors: [], checkpoint: { page: 1 }, progress: { percent: 50 }, costUsd: 0.5 },
+    result: { fence: expect.any(String), same: true, aborted: false },
+  });
+});
+
+test("a handler's steps: one that keeps the job, one that ends it; each whole", async () => {
+  const added: string[] = [];
+  const other = make({});
+  other.worker.handle("book2", async (_payload, context) => {
+    const kept = await context.commit({ keep: true, checkpoint: { page: 1 }, jobs: [{ job: "page", payload: 1 }] });
+    const ended = await context.commit({
+      result: { pages: 2 },
+      usage: { costUsd: 0.25 },
+      jobs: [{ job: "page", payload: 2 }],
+    });
+    added.push(kept.state, ended.state, ...kept.jobIds, ...ended.jobIds);
+    other.worker.stop();
+    return "not this";
+  });
+  const { id } = await client.enqueue("book2", {});
+  await other.worker.run();
+  expect(added.slice(0, 2)).toEqual(["active", "completed"]);
+  expect(await client.job(id)).toMatchObject({ state: "completed", result: { pages: 2 }, checkpoint: { page: 1 } });
+  for (const child of added.slice(2)) expect(await client.job(child)).toMatchObject({ queue: "page", parentId: id });
+  expect(other.events.of("acked")).toHaveLength(1);
+});
+
+test("after the end nothing holds the process: no timers, no listeners", async () => {
+  const timers = (): number => process.getActiveResourcesInfo().filter((name) => name === "Timeout").length;
+  const signals = (): number => process.listenerCount("SIGTERM") + process.listenerCount("SIGINT");
+  await client.serverInfo();
+  const before = { timers: timers(), signals: signals() };
+  const events = new Events();
+  const worker = new Worker(client, { onEvent: events.onEvent }).handle("quiet", () => {});
+  await client.enqueue("quiet", 1);
+  await during(worker, async () => {
+    expect(signals()).toBe(before.signals + 2);
+    await events.until("acked");
+  });
+  expect(signals()).toBe(before.signals);
+  await expect.poll(timers).toBeLessThanOrEqual(before.timers); // the test runner has its own
+});
+
+test("mistakes of the program are named", async () => {
+  expect(() => make({ concurrency: 0 })).toThrow("Invalid concurrency 0: use 1 to 10000");
+  expect(() => make({ leaseSeconds: 2 })).toThrow("Invalid leaseSeconds 2: use 3 to 86400");
+  expect(() => make({ workerId: "w".repeat(256) })).toThrow("Invalid workerId: it has 256 bytes, and the limit is 255");
+  expect(() => make({ shutdownTimeoutMs: Number.NaN })).toThrow(/^Invalid shutdownTimeoutMs/);
+  await expect(make().worker.run()).rejects.toThrow("has no handlers");
+  const { worker } = make();
+  worker.handle("twice", () => {});
+  expect(() => worker.handle("twice", () => {})).toThrow('Queue "twice" already has a handler');
+  expect(() => worker.handle("", () => {})).toThrow("must have 1 to 255");
+  worker.stop();
+  await worker.run();
+  await expect(worker.run()).rejects.toThrow("can run only once");
+});
+
+test.each<[string, (job: JobContext) => Promise<unknown>, string]>([
+  ["reservation", (job) => job.step("ask", () => 1, { reserveUsd: 2 }), 'per-job budget for queue "reservation"'],
+  ["commit", (job) => job.commit({ usage: { costUsd: 2 }, keep: true }), "per-job budget exceeded"],
+  ["report", (job) => job.usage({ costUsd: 2 }), "per-job budget exceeded"],
+])("a budget stops a handler at its %s, and the worker names that budget", async (queue, spend, budget) => {
+  await client.budgets.set({ queue }, { perJobUsd: 1 });
+  await client.enqueue(queue, {});
+  const { worker, events } = make();
+  worker.handle(queue, (_, job) => spend(job));
+  const [{ error }] = await during(worker, () => events.until("lease_lost"));
+  expect(error.message).toContain(budget);
+});
