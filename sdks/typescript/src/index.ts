@@ -1,8 +1,16 @@
 // The entry point of the package for Node.
+
+// With this import, the compiler can name an administrative type in the declarations that it writes for an application.
+import "./admin.js";
+
 export * from "./client/common-exports.js";
 export { type ConnectOptions, connect } from "./client/node.js";
 export { agent, type CompleteOptions, type Ending, Outcome, outcome } from "./jobs/outcome.js";
 export * from "./steps/step-api.js";
 export type { TlsOptions } from "./transport/sockets.js";
+export type { QueuePattern } from "./worker/handlers.js";
+export type { Handler, JobContext, OnError } from "./worker/job-context.js";
 export { captureConsole, jobLogStream } from "./worker/loggers.js";
+export type { Middleware } from "./worker/middleware.js";
 export * from "./worker/worker.js";
+export type { WorkerEvent, WorkerOptions } from "./worker/worker-options.js";

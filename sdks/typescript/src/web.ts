@@ -6,6 +6,9 @@ import { retryOptionNames } from "./client/connection.js";
 import { checkOptions, type OptionNames } from "./core/option-names.js";
 import { baseUrlOf, type Credentials, credentialNames, Identity, identify } from "./transport/transport-options.js";
 
+// With this import, the compiler can name an administrative type in the declarations that it writes for an application.
+import "./admin.js";
+
 export * from "./client/common-exports.js";
 
 /** The options of `connectWeb`. */

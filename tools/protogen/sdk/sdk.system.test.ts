@@ -37,7 +37,7 @@ test("a new method becomes a documented call in every SDK and in the conformance
   execFileSync("buf", ["generate", "--template", "tools/protogen/buf.gen.sdks.yaml"], { cwd: folder, env });
 
   const expected = {
-    "sdks/typescript/src/gen/calls.gen.ts": [
+    "sdks/typescript/src/client/client-base.gen.ts": [
       "async snoozeQueue(name: string, options: SnoozeQueueOptions = {}): Promise<number> {",
       'checkOptions("snoozeQueue", options, { ...changeOptionNames, lengthMs: true });',
     ],

@@ -37,14 +37,14 @@ export function typescriptFiles(model) {
     emptyMessage(model.enqueueRequest),
   ];
   const [client, ...groups] = model.groups;
-  const classes = [
-    groups.map((group) => [
-      doc({ doc: `${group.doc} Use it as \`client.${camel(group.name)}\`.` }, ""),
-      `export class ${pascal(group.name)}${group.extended ? "Base" : ""} {`,
-      "  constructor(protected readonly caller: Caller) {}",
-      group.calls.map((call) => method(call, doc)),
-      "}\n",
-    ]),
+  const groupClasses = groups.map((group) => [
+    doc({ doc: `${group.doc} Use it as \`client.${camel(group.name)}\`.` }, ""),
+    `export class ${pascal(group.name)}${group.extended ? "Base" : ""} {`,
+    "  constructor(protected readonly caller: Caller) {}",
+    group.calls.map((call) => method(call, doc)),
+    "}\n",
+  ]);
+  const clientClass = [
     "/** The administrative calls of `CorvoClient`. */",
     "export class ClientBase extends WorkCalls {",
     groups
@@ -54,29 +54,45 @@ export function typescriptFiles(model) {
     "}",
   ];
   const typeNames = [...model.wordTypes, ...model.types].map(({ name }) => typescriptName(name));
-  const shared = {
+  // These paths work from the folders gen/ and client/ alike.
+  const typeImports = {
     '"@bufbuild/protobuf"': ["create", "type MessageInitShape"],
     '"@bufbuild/protobuf/wkt"': ["timestampDate", "timestampFromDate"],
-    '"../client/client-options.js"': ["type CallOptions", "type ChangeOptions"],
-    '"./job-ref.js"': ["type JobRef", "jobRefText"],
+    '"../core/calls.js"': [
+      "type Caller",
+      "type CallOptions",
+      "type ChangeOptions",
+      "callOptionNames",
+      "changeOptionNames",
+    ],
     '"../core/json.js"': ["jsonText"],
-    '"../core/option-names.js"': ["callOptionNames", "changeOptionNames", "checkOptions"],
+    '"../core/option-names.js"': ["checkOptions"],
+    '"../gen/job-ref.js"': ["type JobRef", "jobRefText"],
   };
-  const typeImports = {
-    '"./types.gen.js"': ["Page", ...typeNames, ...calls.map((call) => call.optionsType)].map((name) => `type ${name}`),
+  const converterImports = {
+    ...typeImports,
+    '"../gen/types.gen.js"': ["Page", ...typeNames, ...calls.map((call) => call.optionsType)].map(
+      (name) => `type ${name}`,
+    ),
   };
-  const callImports = {
-    '"../client/connection.js"': ["type Caller"],
-    '"./converters.gen.js"': model.types.flatMap(({ name }) => [`decode${name}`, `encode${name}`]),
-    '"../client/work-calls.js"': ["WorkCalls"],
+  const groupImports = {
+    ...converterImports,
+    '"../gen/converters.gen.js"': model.types.flatMap(({ name }) => [`decode${name}`, `encode${name}`]),
+  };
+  const clientImports = {
+    ...groupImports,
+    '"../gen/calls.gen.js"': groups.map(({ name }) => pascal(name)),
+    '"./work-calls.js"': ["WorkCalls"],
   };
   const { everyday, administrative } = splitByAudience(model);
   return {
     "sdks/typescript/src/gen/everyday-types.gen.ts": typeExports(everyday, "Page"),
     "sdks/typescript/src/gen/admin-types.gen.ts": typeExports(administrative),
-    "sdks/typescript/src/gen/types.gen.ts": withImports(types, shared),
-    "sdks/typescript/src/gen/converters.gen.ts": withImports(converters, { ...shared, ...typeImports }),
-    "sdks/typescript/src/gen/calls.gen.ts": withImports(classes, { ...shared, ...typeImports, ...callImports }),
+    "sdks/typescript/src/gen/types.gen.ts": withImports(types, typeImports),
+    "sdks/typescript/src/gen/converters.gen.ts": withImports(converters, converterImports),
+    "sdks/typescript/src/gen/calls.gen.ts": withImports(groupClasses, groupImports),
+    // This class extends the calls of producers and workers, so it belongs to the client's layer.
+    "sdks/typescript/src/client/client-base.gen.ts": withImports(clientClass, clientImports),
   };
 }
 
@@ -109,7 +125,7 @@ function withImports(code, candidates) {
   const modules = [...words].filter((word) => word.endsWith("Pb")).sort();
   return [
     modules.map((name) => `import * as ${name} from "@corvo/gen/corvo/v1/${name.slice(0, -2)}_pb.js";`),
-    words.has("convert") && 'import * as convert from "./conversions.js";',
+    words.has("convert") && 'import * as convert from "../gen/conversions.js";',
     imports,
     "",
     code,

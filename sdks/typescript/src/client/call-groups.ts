@@ -4,14 +4,15 @@
 import { create } from "@bufbuild/protobuf";
 import { BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { BudgetSchema, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
-import { changeOptionNames, checkOptions } from "../core/option-names.js";
+import type { CallOptions, ChangeOptions } from "../core/calls.js";
+import { changeOptionNames } from "../core/calls.js";
+import { checkOptions } from "../core/option-names.js";
 import { AccessBase, BatchesBase, BudgetsBase } from "../gen/calls.gen.js";
 import { checkedNumber, checkedQueue } from "../gen/conversions.js";
 import { decodeBudgetInfo } from "../gen/converters.gen.js";
 import type { BudgetInfo, Identity, OnExceed } from "../gen/types.gen.js";
 import type { FollowUp } from "../jobs/job.js";
 import { callbackOf } from "../jobs/requests.js";
-import type { CallOptions, ChangeOptions } from "./client-options.js";
 
 /** Your identity, with a shortcut for checking your permissions. */
 export interface CallerIdentity extends Identity {

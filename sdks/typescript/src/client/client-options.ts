@@ -1,7 +1,8 @@
-// The options and results that the client's calls have in common.
+// The options of a client, and of its calls for applications that process jobs without a `Worker`.
+
 import type { Transport } from "@connectrpc/connect";
+import type { CallOptions, ChangeOptions } from "../core/calls.js";
 import type { Backoff, RetryPolicy } from "../core/retry.js";
-import type { JobId } from "../jobs/job.js";
 import type { FrameRoutes } from "../transport/frames.js";
 import type { Connecting } from "../transport/node-transport.js";
 import type { Enqueuer } from "./enqueuer.js";
@@ -34,46 +35,6 @@ export interface ClientOptions extends RetryOptions {
   isDryRun?: boolean;
   /** Called when the client is closed, so that the transport can close its connections. */
   onClose?: () => void;
-}
-
-/** The options that every call accepts. */
-export interface CallOptions {
-  /** Aborts the call, which then rejects with the reason `CANCELLED`. The request may already have taken effect. */
-  signal?: AbortSignal;
-  /** The time limit for this call, including its retries, in ms. Default: the client's `timeoutMs`. */
-  timeoutMs?: number;
-}
-
-/** The options of calls that change something on the server. */
-export interface ChangeOptions extends CallOptions {
-  /**
-   * Makes it safe for your application to retry the call. For one hour, a request with the same ID (up to 128 bytes)
-   * returns the first response and changes nothing. Use the ID of whatever caused the call, such as a webhook delivery.
-   *
-   * Default: a random ID, which makes only the client's own retries safe.
-   */
-  requestId?: string;
-}
-
-/** The result of enqueuing a job. */
-export interface Enqueued<Result = unknown> {
-  /** The job's ID. Pass it to `client.finished` to wait for the result. */
-  id: JobId<Result>;
-  /**
-   * Whether the job can run now (`pending`), runs later (`scheduled`), already existed (`duplicate`), or was merged
-   * into the latest job of its sequence (`merged`).
-   */
-  status: "pending" | "scheduled" | "duplicate" | "merged";
-  /**
-   * True if another job already has the same unique key or idempotency key. No job was created, and `id` is the
-   * existing job's ID.
-   */
-  duplicate: boolean;
-  /**
-   * True if the sequence mode `replace` or `collect` has put the payload into the sequence's latest job. No job was
-   * created, and `id` is that job's ID.
-   */
-  merged: boolean;
 }
 
 /** The options of `client.fetch`. */

@@ -1,14 +1,15 @@
 // The client that applications use. It inherits the calls of producers and workers from work-calls.ts and the generated
-// administrative calls from calls.gen.ts, and adds the calls that stream or that combine several requests.
+// administrative calls from client-base.gen.ts, and adds the calls that stream or that combine several requests.
 
 import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { CallOptions, ChangeOptions } from "../core/calls.js";
+import { callOptionNames, changeOptionNames } from "../core/calls.js";
 import { CorvoError, reportDamaged, toCorvoError } from "../core/errors.js";
 import { jsonText } from "../core/json.js";
-import { callOptionNames, changeOptionNames, checkOptions } from "../core/option-names.js";
+import { checkOptions } from "../core/option-names.js";
 import { checkedMs, jitteredMs, pause } from "../core/retry.js";
-import { ClientBase } from "../gen/calls.gen.js";
 import { checkedInteger, checkedList, checkedText, checkedType, checkedWord, notEmpty } from "../gen/conversions.js";
 import { decodeEvent, decodeJobInfo, decodeRestored } from "../gen/converters.gen.js";
 import { type JobRef, jobRefText } from "../gen/job-ref.js";
@@ -20,7 +21,7 @@ import { withMinIndex } from "../transport/min-index.js";
 import type { Connecting } from "../transport/node-transport.js";
 import { validating } from "../transport/validate-only.js";
 import { Access, Batches, Budgets } from "./call-groups.js";
-import type { CallOptions, ChangeOptions } from "./client-options.js";
+import { ClientBase } from "./client-base.gen.js";
 import { JobWaiters, resultOf } from "./finished.js";
 import { Schedules } from "./schedules.js";
 import { Search } from "./search.js";

@@ -1,12 +1,13 @@
 // Commits, which save a checkpoint, report usage and enqueue child jobs in one atomic request.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { CommitRequestSchema, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { newRequestId } from "../core/calls.js";
 import { jsonText } from "../core/json.js";
 import { type Usage, usageReport } from "../jobs/agent.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
-import { checkedRequests, newRequestId } from "../jobs/requests.js";
+import type { JobToAdd } from "../jobs/requests.js";
+import { checkedRequests } from "../jobs/requests.js";
 import type { LeaseOptions } from "./client-options.js";
-import type { JobToAdd } from "./work-calls.js";
 
 /** The changes that a commit makes. Either all of them take effect, or none does. */
 export interface CommitOptions<Payloads extends readonly unknown[] = readonly unknown[]> {

@@ -1,9 +1,9 @@
 // The exports that the entry points for Node and for browsers have in common.
 
-// With this import, the compiler can name an administrative type in the declarations that it writes for an application.
-import "../admin.js";
-
+export type { CallOptions, ChangeOptions } from "../core/calls.js";
+export type { Enqueued, JobId } from "../core/enqueued.js";
 export { CorvoError, type ErrorFacts } from "../core/errors.js";
+export type { LogLevel } from "../core/job-output.js";
 export type { Backoff } from "../core/retry.js";
 export type * from "../gen/everyday-types.gen.js";
 export type { JobRef } from "../gen/job-ref.js";
@@ -18,17 +18,18 @@ export {
   type FollowUp,
   followUp,
   type JobDefinition,
-  type JobId,
   type JobName,
 } from "../jobs/job.js";
 export type { AgentLimits, EnqueueOptions, FollowUpOptions } from "../jobs/job-options.js";
-export type { JobSteps, LogLevel, OutputEntry, StepInfo } from "../jobs/job-records.js";
+export type { JobSteps, OutputEntry, StepInfo } from "../jobs/job-records.js";
 export type { LimitReport, LimitReportOptions } from "../jobs/limit-reports.js";
+export type { JobToAdd } from "../jobs/requests.js";
+export type { JobSchedule, ScheduleOptions } from "../jobs/schedule-options.js";
 export type { StandardSchema } from "../jobs/schema.js";
 export type { Batches } from "./call-groups.js";
 export { CorvoClient } from "./client.js";
 export * from "./client-options.js";
 export type { CommitOptions, Committed } from "./commit.js";
 export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } from "./outbox.js";
-export type { JobSchedule, ScheduleOptions, Schedules } from "./schedules.js";
-export type { FailedStatus, Heartbeat, JobToAdd, ReleaseOptions } from "./work-calls.js";
+export type { Schedules } from "./schedules.js";
+export type { FailedStatus, Heartbeat, ReleaseOptions } from "./work-calls.js";

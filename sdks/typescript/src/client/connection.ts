@@ -1,4 +1,5 @@
 // The base of the client, which holds the transport and applies the retry policy to every call.
+
 import type { DescService } from "@bufbuild/protobuf";
 import { type Client, createClient, type CallOptions as WireOptions } from "@connectrpc/connect";
 import { AdminService } from "@corvo/gen/corvo/v1/admin_pb.js";
@@ -9,12 +10,13 @@ import { ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
 import { JobService } from "@corvo/gen/corvo/v1/job_pb.js";
 import { QueueService } from "@corvo/gen/corvo/v1/queue_pb.js";
 import { WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { Caller, CallOptions } from "../core/calls.js";
+import { newRequestId } from "../core/calls.js";
 import { cancelled, emptyResponse } from "../core/errors.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { type Backoff, checkedMs, defaultBackoff, repeat } from "../core/retry.js";
-import { newRequestId } from "../jobs/requests.js";
 import type { FrameRoutes } from "../transport/frames.js";
-import type { CallOptions, ChangeOptions, ClientOptions, RetryOptions } from "./client-options.js";
+import type { ClientOptions, RetryOptions } from "./client-options.js";
 import type { Enqueuer } from "./enqueuer.js";
 import { ServerCheck } from "./server-check.js";
 
@@ -26,18 +28,6 @@ const clientOptionNames: OptionNames<ClientOptions> = {
   isDryRun: true,
   onClose: true,
 };
-
-/** Sends requests with the client's retry policy. */
-export interface Caller {
-  /** Returns the generated Connect client of a service. */
-  stub<Service extends DescService>(service: Service): Client<Service>;
-  /** Runs a call that is safe to retry as it is. */
-  read<T>(options: CallOptions, call: (options: WireOptions) => Promise<T>): Promise<T>;
-  /** Runs a call that changes something. All its tries get the same request ID, so that it takes effect only once. */
-  change<T>(options: ChangeOptions, call: (options: WireOptions, requestId: string) => Promise<T>): Promise<T>;
-  /** Every call that sends jobs awaits this first. It rejects if the server is too old, or returns the time left in ms. */
-  checkServer(options: CallOptions): Promise<number>;
-}
 
 /** The base of the client. It retries failed requests, and gives every request that changes something a request ID. */
 export class Connection {

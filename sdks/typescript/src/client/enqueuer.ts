@@ -4,12 +4,12 @@
 import { nextTick } from "node:process";
 import { setImmediate } from "node:timers"; // a test may have replaced the global one
 import { EnqueueOutcome, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { Enqueued } from "../core/enqueued.js";
 import { CorvoError, cancelled } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
 import { jitteredMs, pause, type RetryPolicy } from "../core/retry.js";
 import { enqueuedAs, textLengthOf } from "../jobs/requests.js";
 import { errorOf, Frame, type FrameResponse, type FrameRoutes } from "../transport/frames.js";
-import type { Enqueued } from "./client-options.js";
 
 const jobsPerFrame = 64;
 const textPerFrame = 64 * 1024;

@@ -1,12 +1,12 @@
 // Waits for jobs to finish. All callers of a client share one event stream, and they poll if it is unavailable.
 
+import type { CallOptions } from "../core/calls.js";
 import { CorvoError, cancelled, toCorvoError } from "../core/errors.js";
 import { parseExactly } from "../core/json.js";
 import { pause } from "../core/retry.js";
 import { isWorkerd } from "../core/workerd.js";
 import { type JobRef, jobRefText } from "../gen/job-ref.js";
-import type { EventType, JobEvent, JobInfo } from "../gen/types.gen.js";
-import type { CorvoClient } from "./client.js";
+import type { EventPage, EventType, JobEvent, JobInfo, ListEventsOptions } from "../gen/types.gen.js";
 
 const endStates: ReadonlySet<string> = new Set(["completed", "dead", "cancelled"]);
 const types = [...endStates, "deleted", "queue_cleared", "queue_deleted"] as EventType[];
@@ -30,6 +30,13 @@ const retryMs = 1_000;
  * a second.
  */
 const lingerMs = 250;
+
+/** The calls of the client that waiting needs. */
+interface JobReader {
+  job(id: JobRef, options: CallOptions): Promise<JobInfo>;
+  events(options: ListEventsOptions): Promise<EventPage>;
+  subscribe(filter: { types: EventType[]; after: number; signal: AbortSignal }): AsyncIterable<JobEvent>;
+}
 
 class Waiter {
   /** The job's queue when it was last read. */
@@ -65,7 +72,7 @@ export class JobWaiters {
   private linger: ReturnType<typeof setTimeout> | undefined;
 
   constructor(
-    private readonly client: CorvoClient,
+    private readonly client: JobReader,
     /** Fires when the client is closed. */
     private readonly closed: AbortSignal,
   ) {

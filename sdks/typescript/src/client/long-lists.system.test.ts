@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { serveInRealTime, type TestServer } from "../../../../server/test/harness.js";
 import { scaled } from "../../../../tools/scale.js";
 import { type CorvoError, connect } from "../index.js";
-import { enqueueRequest } from "../jobs/job-options.js";
+import { enqueueRequest } from "../jobs/requests.js";
 import { jobMessages } from "../transport/message-size.js";
 
 let server: TestServer;

@@ -4,7 +4,7 @@ import { type JsonValue, toJson } from "@bufbuild/protobuf";
 import { EnqueueRequestSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import type { EnqueueOptions } from "../jobs/job-options.js";
-import { enqueueRequest } from "../jobs/job-options.js";
+import { enqueueRequest } from "../jobs/requests.js";
 import { acceptedValue } from "../jobs/schema.js";
 import { activeTraceparent } from "../jobs/trace.js";
 

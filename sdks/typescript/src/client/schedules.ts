@@ -1,50 +1,17 @@
 // Creating schedules, which is written by hand because a schedule contains a whole job. The other calls of
 // `client.schedules` are generated.
+
 import { CatchUpPolicySchema, OverlapPolicySchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
-import { changeOptionNames, checkOptions } from "../core/option-names.js";
+import type { CallOptions, ChangeOptions } from "../core/calls.js";
+import { changeOptionNames } from "../core/calls.js";
+import { checkOptions } from "../core/option-names.js";
 import { SchedulesBase } from "../gen/calls.gen.js";
 import { checkedType, enumNumber } from "../gen/conversions.js";
-import type { CatchUp, Overlap } from "../gen/types.gen.js";
-import { type AnyJob, type JobDefinition, scheduleOptionNames } from "../jobs/job.js";
-import { type EnqueueOptions, enqueueOptionNames } from "../jobs/job-options.js";
+import type { AnyJob, JobDefinition } from "../jobs/job.js";
+import { enqueueOptionNames } from "../jobs/job-options.js";
 import { checkedRequest } from "../jobs/requests.js";
-import type { CallOptions, ChangeOptions } from "./client-options.js";
-
-/** The options of a schedule. */
-export interface ScheduleOptions {
-  /** The IANA time zone in which the cron expression is evaluated, such as `Europe/Madrid`. Default: UTC. */
-  timezone?: string;
-  /**
-   * What to do if a run is due while the previous job is unfinished: `skip` the run (the default), `allow` both jobs,
-   * delay the run until that job finishes (`buffer_one`), or cancel that job (`cancel_previous`).
-   */
-  overlap?: Overlap;
-  /**
-   * What to do about runs that were missed while the server was down: enqueue one job for the `last` run (the default),
-   * `none`, or one job for each of the latest 100 runs (`all`).
-   */
-  catchUp?: CatchUp;
-  /** Delays each run by up to this duration, such as `30s`, to spread the load. At most one hour. Default: none. */
-  jitter?: string;
-  /**
-   * True pauses the schedule, and false resumes it. By default, an existing schedule keeps its state and a new schedule
-   * is active.
-   */
-  paused?: boolean;
-  description?: string;
-  /** The options for each job that the schedule enqueues. */
-  job?: Omit<EnqueueOptions, "scheduledAt" | "delayMs">;
-}
-
-/** A schedule that is part of a job's definition. A worker with the option `scheduleSet` declares it. */
-export interface JobSchedule<Payload> extends ScheduleOptions {
-  /** Five or six cron fields, `@daily` and the like, or `@every 5m`. */
-  cron: string;
-  /** The payload of each job. Default: `{}`. */
-  payload?: Payload;
-  /** Identifies the schedule in its namespace. Default: the job's queue. */
-  name?: string;
-}
+import type { ScheduleOptions } from "../jobs/schedule-options.js";
+import { scheduleOptionNames } from "../jobs/schedule-options.js";
 
 /** Manages schedules, which enqueue jobs at recurring times. Use it as `client.schedules`. */
 export class Schedules extends SchedulesBase {

@@ -1,8 +1,10 @@
 // The calls of `client.search` that are written by hand, because they take a job filter in a form of their own.
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
+import type { CallOptions, ChangeOptions } from "../core/calls.js";
+import { callOptionNames, changeOptionNames } from "../core/calls.js";
 import { CorvoError, reportDamaged } from "../core/errors.js";
-import { callOptionNames, changeOptionNames, checkOptions, type OptionNames } from "../core/option-names.js";
+import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { SearchBase } from "../gen/calls.gen.js";
 import {
   checkedInteger,
@@ -15,7 +17,6 @@ import {
 } from "../gen/conversions.js";
 import { decodeBulkResult, decodeFoundJobs, encodeJobFilter } from "../gen/converters.gen.js";
 import type { BulkAction, BulkResult, FoundJob, FoundJobs, JobFilter, Priority } from "../gen/types.gen.js";
-import type { CallOptions, ChangeOptions } from "./client-options.js";
 
 /** The options of `client.search.page`. */
 export interface PageOptions extends CallOptions {

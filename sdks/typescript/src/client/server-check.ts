@@ -1,10 +1,10 @@
 // Makes sure that the server is not a Corvo 0.3 before a client sends its first job. Such a server would accept the job
 // and ignore the options that it does not know. Unlike its successors, it lists no features.
 import type { GetServerInfoResponse } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { CallOptions } from "../core/calls.js";
 import { CorvoError } from "../core/errors.js";
 import { pause } from "../core/retry.js";
 import { isWorkerd } from "../core/workerd.js";
-import type { CallOptions } from "./client-options.js";
 
 /** The first calls of a client wait in a line, so that they keep their order and only one of them asks at a time. */
 export class ServerCheck {

@@ -1,21 +1,26 @@
 // The client's calls for producers, and for applications that process jobs without a `Worker`.
+
 import { createContextValues } from "@connectrpc/connect";
 import type { EnqueueOutcome, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { CallOptions, ChangeOptions } from "../core/calls.js";
+import { callOptionNames, changeOptionNames, newRequestId } from "../core/calls.js";
+import type { Enqueued } from "../core/enqueued.js";
 import { CorvoError, emptyResponse, toCorvoError } from "../core/errors.js";
 import { jsonText, objectText } from "../core/json.js";
-import { callOptionNames, changeOptionNames, checkOptions, type OptionNames } from "../core/option-names.js";
+import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedDelayMs, checkedQueue } from "../gen/conversions.js";
 import type { Artifact } from "../gen/types.gen.js";
 import { type Usage, usageReport } from "../jobs/agent.js";
 import { FetchedJob, type HeartbeatResult, heartbeatResult, type WorkerFacts } from "../jobs/fetched-job.js";
 import type { FollowUp, JobDefinition } from "../jobs/job.js";
-import { type EnqueueOptions, enqueueOptionNames, enqueueRequest } from "../jobs/job-options.js";
+import { type EnqueueOptions, enqueueOptionNames } from "../jobs/job-options.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
-import { callbackOf, checked, checkedRequests, enqueuedAs, newRequestId, textLengthOf } from "../jobs/requests.js";
+import type { JobToAdd } from "../jobs/requests.js";
+import { callbackOf, checked, checkedRequests, enqueuedAs, enqueueRequest, textLengthOf } from "../jobs/requests.js";
 import { activeTraceparent, isTracing } from "../jobs/trace.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "../transport/message-size.js";
 import { serverTimeoutMs } from "../transport/transport-options.js";
-import type { CallOptions, ChangeOptions, Enqueued, FetchOptions, LeaseOptions } from "./client-options.js";
+import type { FetchOptions, LeaseOptions } from "./client-options.js";
 import { type CommitOptions, type Committed, commitRequest } from "./commit.js";
 import { Connection } from "./connection.js";
 
@@ -423,17 +428,6 @@ type Tuple = readonly [unknown, ...unknown[]];
 type JobList<Payload, Payloads extends Tuple> =
   | readonly JobToAdd<Payload>[]
   | { readonly [I in keyof Payloads]: JobToAdd<Payloads[I]> };
-
-/** One job in a list for `enqueueMany`, `enqueueBatch` or `commit`. */
-export interface JobToAdd<Payload> {
-  job: JobDefinition<Payload, unknown, unknown> | string;
-  payload: NoInfer<Payload>;
-  /**
-   * The job's options. If the job has its own `requestId`, sending it again within an hour creates no duplicate, even
-   * in a different list.
-   */
-  options?: EnqueueOptions & { requestId?: string };
-}
 
 /** Heartbeats are split into calls of this size, so that one call does not delay others on a busy server. */
 const heartbeatsPerCall = 1_000;

@@ -1,8 +1,8 @@
 // `CorvoError`, and the conversion of everything that a failed request can throw into it.
 import { Code, ConnectError } from "@connectrpc/connect";
 import { ErrorDetailSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { Enqueued } from "../client/client-options.js";
 import { recognizeInAllCopies } from "./copies.js";
+import type { Enqueued } from "./enqueued.js";
 
 /** The details of a failed call, in addition to its message. */
 export interface ErrorFacts {

@@ -1,11 +1,11 @@
 // Tells loggers and step calls which job and step their caller belongs to. Before Node 24, `AsyncLocalStorage` slows down
 // every promise of the process, so a handler gets a scope only inside a step, or if a logger needs it.
 import { AsyncLocalStorage } from "node:async_hooks";
-import type { Delivery } from "../worker/delivery.js";
+import type { HasOutput } from "./job-output.js";
 
 /** One execution of a step's function, or the part of a handler that is outside of steps. */
 export interface Scope {
-  readonly delivery: Delivery;
+  readonly delivery: HasOutput;
   /** The step's name. It is empty outside of steps, and once the step's function has returned. */
   step: string;
 }
@@ -13,7 +13,7 @@ export interface Scope {
 export const scopes = { storage: new AsyncLocalStorage<Scope | undefined>(), coverHandlers: false };
 
 /** Returns the name of this job's step whose function is the caller, or an empty string. */
-export function currentStep(delivery: Delivery): string {
+export function currentStep(delivery: HasOutput): string {
   const scope = scopes.storage.getStore();
   return scope?.delivery === delivery ? scope.step : "";
 }

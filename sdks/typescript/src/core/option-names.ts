@@ -1,12 +1,8 @@
 // Rejects misspelled options. The compiler does that for TypeScript, but plain JavaScript would lose them silently.
-import type { CallOptions, ChangeOptions } from "../client/client-options.js";
 import { closest } from "./similar.js";
 
 /** The names of all options of a type. The compiler keeps such a list complete. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
-
-export const callOptionNames: OptionNames<CallOptions> = { signal: true, timeoutMs: true };
-export const changeOptionNames: OptionNames<ChangeOptions> = { ...callOptionNames, requestId: true };
 
 /** Throws a `TypeError` if `given` has an option that is not in `names`. `owner` says what the options belong to. */
 export function checkOptions(owner: string, given: object | undefined, names: Readonly<Record<string, true>>): void {

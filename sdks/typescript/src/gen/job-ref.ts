@@ -1,8 +1,8 @@
 // Identifies a job by its ID or by one of its keys. The server resolves a key in the request that acts on the job.
 
+import type { JobId } from "../core/enqueued.js";
 import { CorvoError } from "../core/errors.js";
 import { checkOptions } from "../core/option-names.js";
-import type { JobDefinition, JobId } from "../jobs/job.js";
 import { checkedText } from "./conversions.js";
 
 /**
@@ -12,7 +12,7 @@ import { checkedText } from "./conversions.js";
 export type JobRef<Result = unknown> =
   | JobId<Result>
   | { idempotencyKey: string; queue?: never; uniqueKey?: never }
-  | { queue: string | Pick<JobDefinition<unknown>, "queue">; uniqueKey: string; idempotencyKey?: never };
+  | { queue: string | { readonly queue: string }; uniqueKey: string; idempotencyKey?: never };
 
 /** Returns the text for a request's `job_id`. */
 export function jobRefText(job: JobRef): string {

@@ -10,8 +10,8 @@ import { during, gate } from "../testing/events.js";
 import { type FakeServer, never } from "../testing/fake-server.js";
 import { leased, make, serving } from "../testing/fake-worker.js";
 import type { FrameRequest, FrameResponse } from "../transport/frames.js";
-import type { Handling } from "../worker/attempt.js";
 import { Handlers } from "../worker/handlers.js";
+import type { Handling } from "../worker/job-context.js";
 import { QueueOrder } from "../worker/queue-order.js";
 
 const summarize = defineJob<{ org: string; tokens: number }>("summarize", {

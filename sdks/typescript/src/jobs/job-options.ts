@@ -2,19 +2,13 @@
 // `EnqueueOptions` and to `optionFields`. Definitions, schedules, the outbox and the test helpers all use that table.
 import { create } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
-import {
-  AgentConfigSchema,
-  type EnqueueRequest,
-  type JobOptions,
-  JobOptionsSchema,
-} from "@corvo/gen/corvo/v1/worker_pb.js";
+import { AgentConfigSchema, type EnqueueRequest, type JobOptions } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { parseDurationMs } from "../core/duration.js";
 import { jsonText } from "../core/json.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import {
   checkedList,
   checkedPriority,
-  checkedQueue,
   checkedText,
   checkedType,
   checkedWord,
@@ -24,10 +18,8 @@ import {
   remainingMs,
   validDate,
 } from "../gen/conversions.js";
-import { emptyEnqueueRequest } from "../gen/converters.gen.js";
 import type { JobBackoff, Priority } from "../gen/types.gen.js";
-import { decodeFlowOptions, encodeFlow, type FlowOptions, mergedFlow, mergingMode } from "./flow.js";
-import type { AnyJob, FollowUp } from "./job.js";
+import { decodeFlowOptions, encodeFlow, type FlowOptions } from "./flow.js";
 
 /**
  * The options of a job. Options in a call override those in the job's definition. Durations are rounded up to whole
@@ -129,10 +121,10 @@ export interface AgentLimits {
 }
 
 /** The server's own default has no jitter, because clients of Corvo 0.3 expect exact delays. */
-const defaultBackoff = "equal_jitter";
+export const defaultBackoff = "equal_jitter";
 const backoffs: JobBackoff[] = ["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"];
 /** For the same clients, the server applies its default maximum even to a longer first delay. */
-const serverBackoffMaxMs = 600_000;
+export const serverBackoffMaxMs = 600_000;
 
 type Field = keyof EnqueueRequest;
 
@@ -210,8 +202,6 @@ type OptionFields = typeof optionFields;
 export const fieldsByOption: Readonly<Record<string, OptionField<Field, unknown>>> = optionFields;
 
 export const enqueueOptionNames = mapValues(fieldsByOption, () => true) as OptionNames<EnqueueOptions>;
-const jobOptionNames = { ...enqueueOptionNames, requestId: true } as const;
-export const jobFieldNames = { job: true, payload: true, options: true } as const;
 
 /** The options that a batch callback can have. */
 export type FollowUpOptions = {
@@ -220,58 +210,6 @@ export type FollowUpOptions = {
     : never]: EnqueueOptions[Name];
 };
 
-/**
- * Builds the request for a job. Throws an error with the option's name if no server could accept it. `names` lists the
- * options that may be given.
- */
-export function enqueueRequest(
-  job: AnyJob,
-  payload: unknown,
-  given: EnqueueOptions & { requestId?: string },
-  names: OptionNames<EnqueueOptions> = jobOptionNames,
-): EnqueueRequest {
-  checkOptions("a job", given, names);
-  const options = withDefaults(job, payload, given);
-  if (options.delayMs !== undefined && options.scheduledAt !== undefined)
-    throw new RangeError("A job cannot have both delayMs and scheduledAt. Remove one of them.");
-  const request = emptyEnqueueRequest();
-  request.queue = typeof job === "string" ? checkedQueue(job) : job.queue;
-  request.payloadJson = jsonText(collectsItems(job) ? [payload === undefined ? {} : payload] : payload, "payload");
-  request.retryBackoff = defaultBackoff;
-  request.requestId = options.requestId ?? "";
-  for (const name in options) {
-    const value = options[name as keyof EnqueueOptions];
-    const mapping = fieldsByOption[name];
-    // Plain JavaScript often passes null for "not set", but for a checkpoint null is a value.
-    if (mapping && value !== undefined && (value !== null || name === "checkpoint"))
-      (request as Record<Field, unknown>)[mapping.field] = mapping.encode(value, name);
-  }
-  if ((options.backoffBaseMs ?? 0) > serverBackoffMaxMs) request.retryMaxDelay ||= "0s";
-  if (request.flow) checkMerge(request, options);
-  return request;
-}
-
-/** Whether the job's definition has the option `collect`. */
-export function collectsItems(job: AnyJob): boolean {
-  return typeof job !== "string" && job.flowOf !== undefined && "collects" in job;
-}
-
-/** The options that only make sense for a job of its own, and would be lost when a request is merged into another job. */
-const unmergeable = ["uniqueKey", "dependsOn", "batchId", "agent", "scheduledAt", "callbackUrl", "creator"] as const;
-
-/** The server checks this too, but a job in an outbox would reach it only after the transaction has committed. */
-function checkMerge(request: EnqueueRequest, options: EnqueueOptions): void {
-  const mode = mergingMode(request.flow);
-  if (!mode) return;
-  const conflict = unmergeable.find((name) => (name === "dependsOn" ? options[name]?.length : options[name]));
-  if (conflict)
-    throw new RangeError(
-      `A job with the sequence mode "${mode}" cannot have the option ${conflict}, because it may be merged into another job. Remove the option, or use the mode "append".`,
-    );
-  if (mode === "collect" && !request.payloadJson.startsWith("["))
-    throw new TypeError(`Invalid payload: the sequence mode "collect" needs an array. Pass the items in an array.`);
-}
-
 /** Converts a request back into the options that were given. This is the reverse of `enqueueRequest`. */
 export function decodeOptions(request: Partial<EnqueueRequest> | JobOptions): EnqueueOptions {
   const values = mapValues(fieldsByOption, ({ field, decode }) => {
@@ -279,38 +217,6 @@ export function decodeOptions(request: Partial<EnqueueRequest> | JobOptions): En
     return value === undefined ? undefined : decode(value);
   });
   return defined(values);
-}
-
-/** Adds the options of the job's definition. An option that is undefined counts as not given. */
-function withDefaults<Options extends EnqueueOptions>(job: AnyJob, payload: unknown, given: Options): Options {
-  if (typeof job === "string") return given;
-  const options = { ...job.options } as Options;
-  // A time in the call replaces the definition's delay, and a delay in the call replaces the definition's time.
-  if ((given.scheduledAt ?? given.delayMs) !== undefined) options.scheduledAt = options.delayMs = undefined;
-  for (const name in given) if (given[name] !== undefined) options[name] = given[name];
-  if (job.flowOf) options.flow = mergedFlow(job.flowOf(payload as never), given.flow);
-  return options;
-}
-
-/** Converts the callback of a batch. */
-export function encodeFollowUp(followUp: FollowUp): { queue: string; payloadJson: string; options: JobOptions } {
-  checkOptions("a batch callback", followUp, jobFieldNames);
-  const { job, payload, options: own = {} } = followUp;
-  const request = enqueueRequest(job, payload, own);
-  const names = Object.keys(defined(withDefaults(job, payload, own)));
-  const unsupported = names.find((name) => !(fieldsByOption[name]?.field in JobOptionsSchema.field));
-  if (unsupported)
-    throw new RangeError(
-      `Job "${request.queue}" has the option ${unsupported}, which a batch callback cannot have. Use a definition without that option.`,
-    );
-  const mode = mergingMode(request.flow);
-  if (mode)
-    throw new RangeError(
-      `Job "${request.queue}" has the sequence mode "${mode}", which a batch callback cannot have. Use the mode "append" or "cancel".`,
-    );
-  const fields = JobOptionsSchema.fields.map(({ localName }) => [localName, request[localName as Field]]);
-  const options = create(JobOptionsSchema, Object.fromEntries(fields));
-  return { queue: request.queue, payloadJson: request.payloadJson, options };
 }
 
 function encodeAgent(limits: AgentLimits) {

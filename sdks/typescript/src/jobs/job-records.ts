@@ -1,4 +1,5 @@
 // A job's steps and output as the client returns them.
+
 import { type Timestamp, timestampDate } from "@bufbuild/protobuf/wkt";
 import { OutputKindSchema, type OutputEntry as WireEntry } from "@corvo/gen/corvo/v1/output_pb.js";
 import {
@@ -8,6 +9,7 @@ import {
   WaitTriggerSchema,
   type UnreadSignal as WireSignal,
 } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { LogLevel } from "../core/job-output.js";
 import { enumWord, parseJson } from "../gen/conversions.js";
 import { type Usage, usageOf } from "./agent.js";
 
@@ -41,8 +43,6 @@ export interface JobSteps {
   /** The signals that no step has received yet, oldest first. */
   unreadSignals: { name: string; value: unknown; sentAt: Date | undefined }[];
 }
-
-export type LogLevel = "debug" | "info" | "warn" | "error";
 
 /** One entry of a job's output. */
 export interface OutputEntry {

@@ -1,11 +1,12 @@
 // Job definitions, which tie a queue to its default options and to the types of its payload and result. Producers and
 // workers share them, so that the compiler checks both sides.
 
-import type { JobSchedule, ScheduleOptions } from "../client/schedules.js";
-import { checkOptions, type OptionNames } from "../core/option-names.js";
+import { checkOptions } from "../core/option-names.js";
 import { checkedQueue } from "../gen/conversions.js";
 import { checkedSize, encodeFlow, type FlowOptions, mergedFlow } from "./flow.js";
 import { type EnqueueOptions, enqueueOptionNames, type FollowUpOptions } from "./job-options.js";
+import type { JobSchedule } from "./schedule-options.js";
+import { jobScheduleNames } from "./schedule-options.js";
 import { listSchema, type SchemaInput, type SchemaOutput, type StandardSchema } from "./schema.js";
 
 /**
@@ -64,9 +65,6 @@ export interface CollectOptions<Item> {
 
 /** A job definition, or the name of a queue. */
 export type AnyJob = JobDefinition<never, unknown, unknown> | JobDefinition<unknown, unknown, unknown> | string;
-
-/** The ID of a job. It is a plain string that remembers the type of the job's result, for `finished` and `job`. */
-export type JobId<Result = unknown> = string & { readonly resultType?: Result };
 
 declare const checkedPayload: unique symbol;
 
@@ -165,22 +163,6 @@ function collecting(collect: CollectOptions<never>, flowOf: FlowOf): FlowOf {
     return mergedFlow(flow, { sequence });
   };
 }
-
-export const scheduleOptionNames: OptionNames<ScheduleOptions> = {
-  timezone: true,
-  overlap: true,
-  catchUp: true,
-  jitter: true,
-  paused: true,
-  description: true,
-  job: true,
-};
-const jobScheduleNames: OptionNames<JobSchedule<unknown>> = {
-  ...scheduleOptionNames,
-  cron: true,
-  payload: true,
-  name: true,
-};
 
 /**
  * The type of the name that `defineJob` takes. It is `string` if JSON can represent the payload and the result. Use it in

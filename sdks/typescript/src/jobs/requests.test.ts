@@ -1,9 +1,9 @@
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "../client/node.js";
+import { newRequestId } from "../core/calls.js";
 import { jsonText } from "../core/json.js";
 import { defineJob } from "./job.js";
-import { enqueueRequest } from "./job-options.js";
-import { newRequestId } from "./requests.js";
+import { enqueueRequest } from "./requests.js";
 
 afterEach(() => void vi.unstubAllGlobals());
 

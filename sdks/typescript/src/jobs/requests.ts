@@ -1,11 +1,125 @@
-// Prepares the requests that enqueue jobs, by validating their payloads against the job's schema, and interprets the
-// responses. It also creates the request IDs that make retries safe.
-import { EnqueueOutcome, type EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { Enqueued } from "../client/client-options.js";
+// Builds the requests that enqueue jobs from their definitions and options, validates their payloads against the job's
+// schema, and interprets the responses.
+
+import { create } from "@bufbuild/protobuf";
+import {
+  EnqueueOutcome,
+  type EnqueueRequest,
+  type JobOptions,
+  JobOptionsSchema,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
+import type { Enqueued } from "../core/enqueued.js";
+import { jsonText } from "../core/json.js";
+import type { OptionNames } from "../core/option-names.js";
 import { checkOptions } from "../core/option-names.js";
-import type { AnyJob, FollowUp } from "./job.js";
-import { type EnqueueOptions, encodeFollowUp, enqueueRequest, jobFieldNames } from "./job-options.js";
+import { checkedQueue, defined } from "../gen/conversions.js";
+import { emptyEnqueueRequest } from "../gen/converters.gen.js";
+import { mergedFlow, mergingMode } from "./flow.js";
+import type { AnyJob, FollowUp, JobDefinition } from "./job.js";
+import type { EnqueueOptions } from "./job-options.js";
+import { defaultBackoff, enqueueOptionNames, fieldsByOption, serverBackoffMaxMs } from "./job-options.js";
 import { validated } from "./schema.js";
+
+/** One job in a list for `enqueueMany`, `enqueueBatch` or `commit`. */
+export interface JobToAdd<Payload> {
+  job: JobDefinition<Payload, unknown, unknown> | string;
+  payload: NoInfer<Payload>;
+  /**
+   * The job's options. If the job has its own `requestId`, sending it again within an hour creates no duplicate, even
+   * in a different list.
+   */
+  options?: EnqueueOptions & { requestId?: string };
+}
+
+const jobOptionNames = { ...enqueueOptionNames, requestId: true } as const;
+const jobFieldNames = { job: true, payload: true, options: true } as const;
+
+/**
+ * Builds the request for a job. Throws an error with the option's name if no server could accept it. `names` lists the
+ * options that may be given.
+ */
+export function enqueueRequest(
+  job: AnyJob,
+  payload: unknown,
+  given: EnqueueOptions & { requestId?: string },
+  names: OptionNames<EnqueueOptions> = jobOptionNames,
+): EnqueueRequest {
+  checkOptions("a job", given, names);
+  const options = withDefaults(job, payload, given);
+  if (options.delayMs !== undefined && options.scheduledAt !== undefined)
+    throw new RangeError("A job cannot have both delayMs and scheduledAt. Remove one of them.");
+  const request = emptyEnqueueRequest();
+  request.queue = typeof job === "string" ? checkedQueue(job) : job.queue;
+  request.payloadJson = jsonText(collectsItems(job) ? [payload === undefined ? {} : payload] : payload, "payload");
+  request.retryBackoff = defaultBackoff;
+  request.requestId = options.requestId ?? "";
+  for (const name in options) {
+    const value = options[name as keyof EnqueueOptions];
+    const mapping = fieldsByOption[name];
+    // Plain JavaScript often passes null for "not set", but for a checkpoint null is a value.
+    if (mapping && value !== undefined && (value !== null || name === "checkpoint"))
+      (request as Record<keyof EnqueueRequest, unknown>)[mapping.field] = mapping.encode(value, name);
+  }
+  if ((options.backoffBaseMs ?? 0) > serverBackoffMaxMs) request.retryMaxDelay ||= "0s";
+  if (request.flow) checkMerge(request, options);
+  return request;
+}
+
+/** Whether the job's definition has the option `collect`. */
+export function collectsItems(job: AnyJob): boolean {
+  return typeof job !== "string" && job.flowOf !== undefined && "collects" in job;
+}
+
+/** The options that only make sense for a job of its own, and would be lost when a request is merged into another job. */
+const unmergeable = ["uniqueKey", "dependsOn", "batchId", "agent", "scheduledAt", "callbackUrl", "creator"] as const;
+
+/** The server checks this too, but a job in an outbox would reach it only after the transaction has committed. */
+function checkMerge(request: EnqueueRequest, options: EnqueueOptions): void {
+  const mode = mergingMode(request.flow);
+  if (!mode) return;
+  const conflict = unmergeable.find((name) => (name === "dependsOn" ? options[name]?.length : options[name]));
+  if (conflict)
+    throw new RangeError(
+      `A job with the sequence mode "${mode}" cannot have the option ${conflict}, because it may be merged into another job. Remove the option, or use the mode "append".`,
+    );
+  if (mode === "collect" && !request.payloadJson.startsWith("["))
+    throw new TypeError(`Invalid payload: the sequence mode "collect" needs an array. Pass the items in an array.`);
+}
+
+/** Adds the options of the job's definition. An option that is undefined counts as not given. */
+function withDefaults<Options extends EnqueueOptions>(job: AnyJob, payload: unknown, given: Options): Options {
+  if (typeof job === "string") return given;
+  const options = { ...job.options } as Options;
+  // A time in the call replaces the definition's delay, and a delay in the call replaces the definition's time.
+  if ((given.scheduledAt ?? given.delayMs) !== undefined) options.scheduledAt = options.delayMs = undefined;
+  for (const name in given) if (given[name] !== undefined) options[name] = given[name];
+  if (job.flowOf) options.flow = mergedFlow(job.flowOf(payload as never), given.flow);
+  return options;
+}
+
+/** Converts the callback of a batch. */
+function encodeFollowUp(followUp: FollowUp): { queue: string; payloadJson: string; options: JobOptions } {
+  checkOptions("a batch callback", followUp, jobFieldNames);
+  const { job, payload, options: own = {} } = followUp;
+  const request = enqueueRequest(job, payload, own);
+  const names = Object.keys(defined(withDefaults(job, payload, own)));
+  const unsupported = names.find((name) => !(fieldsByOption[name]?.field in JobOptionsSchema.field));
+  if (unsupported)
+    throw new RangeError(
+      `Job "${request.queue}" has the option ${unsupported}, which a batch callback cannot have. Use a definition without that option.`,
+    );
+  const mode = mergingMode(request.flow);
+  if (mode)
+    throw new RangeError(
+      `Job "${request.queue}" has the sequence mode "${mode}", which a batch callback cannot have. Use the mode "append" or "cancel".`,
+    );
+  const fields = JobOptionsSchema.fields.map(({ localName }) => [
+    localName,
+    request[localName as keyof EnqueueRequest],
+  ]);
+  const options = create(JobOptionsSchema, Object.fromEntries(fields));
+  return { queue: request.queue, payloadJson: request.payloadJson, options };
+}
 
 /** Builds the request for a job, after the job's schema has accepted the payload as the worker will get it. */
 export async function checkedRequest(
@@ -56,15 +170,3 @@ const enqueueStatus: Partial<Record<EnqueueOutcome, Enqueued["status"]>> = {
   [EnqueueOutcome.DUPLICATE]: "duplicate",
   [EnqueueOutcome.MERGED]: "merged",
 };
-
-/** Returns a random request ID. Its prefix tells the server that every retry has exactly the same bytes. */
-export function newRequestId(): string {
-  return `corvo-sdk-${randomId()}`;
-}
-
-/** Returns a random ID of 128 bits. `randomUUID` is missing in browsers on pages without TLS. */
-function randomId(): string {
-  const { crypto } = globalThis;
-  if (typeof crypto.randomUUID === "function") return crypto.randomUUID();
-  return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
-}

@@ -1,7 +1,6 @@
 // The decorators for NestJS. They record a method's name on its class's prototype, and not on the function, so they also
 // work if another decorator replaces that function.
 
-import { checkedChoice } from "../core/option-names.js";
 import type { Handler, HandlerOptions, JobContext, JobDefinition, Worker, WorkerEvent } from "../index.js";
 
 /** The payload that the handler of a job definition receives, for example `PayloadOf<typeof resize>`. */
@@ -86,7 +85,8 @@ export function OnWorkerEvent<Type extends WorkerEvent["type"]>(
   job?: WorkerEventOf<Type> extends { job: unknown } ? JobDefinition<unknown, unknown, unknown> | string : never,
 ): DecoratorFor<(event: WorkerEventOf<Type>) => unknown> {
   if ((type as string) === "completed") throw new TypeError('Invalid @OnWorkerEvent type "completed": use "acked".');
-  checkedChoice("@OnWorkerEvent type", type, Object.keys(hasJob));
+  if (!Object.hasOwn(hasJob, type))
+    throw new TypeError(`Invalid @OnWorkerEvent type "${type}": use ${Object.keys(hasJob).join(", ")}.`);
   const queue = typeof job === "string" ? job : job?.queue;
   if (job !== undefined && !hasJob[type])
     throw new TypeError(`The event "${type}" has no job. Remove the second argument of @OnWorkerEvent.`);

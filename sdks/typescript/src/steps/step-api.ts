@@ -1,11 +1,12 @@
 // The calls with which a handler uses durable steps and writes output, as applications see them.
 
 import { recognizeInAllCopies } from "../core/copies.js";
+import type { JobId } from "../core/enqueued.js";
 import { CorvoError } from "../core/errors.js";
+import type { LogLevel } from "../core/job-output.js";
 import type { Usage } from "../jobs/agent.js";
-import type { JobDefinition, JobId } from "../jobs/job.js";
+import type { JobDefinition } from "../jobs/job.js";
 import type { EnqueueOptions } from "../jobs/job-options.js";
-import type { LogLevel } from "../jobs/job-records.js";
 import type { StandardSchema } from "../jobs/schema.js";
 
 /**

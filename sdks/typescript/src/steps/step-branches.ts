@@ -5,8 +5,8 @@ import { performance } from "node:perf_hooks";
 import { clearTimeout, setTimeout } from "node:timers";
 import { encodeReports } from "../jobs/limit-reports.js";
 import { bytesAtMost } from "../transport/message-size.js";
-import type { Delivery } from "../worker/delivery.js";
 import type { Update } from "./step-backend.js";
+import type { StepHost } from "./step-host.js";
 
 /** Listeners are weak evidence, because `fetch` leaves its own behind, so they add only this much to a wait. */
 const listenerWaitMsMax = 2_000;
@@ -26,7 +26,7 @@ export class SlowBranches {
   private suspending: Promise<unknown> | undefined;
 
   constructor(
-    private readonly delivery: Delivery,
+    private readonly delivery: StepHost,
     private readonly onTimeout: () => void,
   ) {}
 

@@ -8,12 +8,12 @@ import { StepKind, type StepRecord, StepState, WaitTrigger } from "@corvo/gen/co
 import type { CorvoError } from "../core/errors.js";
 import { currentStep } from "../core/job-scope.js";
 import type { Verdict } from "../jobs/outcome.js";
-import type { Delivery } from "../worker/delivery.js";
 import { afterMicrotasks } from "./microtasks.js";
 import { Interrupted, JobCancelled, StepFailed } from "./step-api.js";
 import { SlowBranches } from "./step-branches.js";
 import { branchAbandoned, misuse, signalMissed, stepChanged, verdictOnCallError } from "./step-errors.js";
 import type { RunningStep } from "./step-function.js";
+import type { StepHost } from "./step-host.js";
 import { ignoreUnhandledInterruptions, isInterruption } from "./step-interruption.js";
 import { type Abandoned, Joins, type OpenCall, reviveIfAwaited } from "./step-joins.js";
 import { Journal } from "./step-journal.js";
@@ -98,7 +98,7 @@ export class Execution {
   private graceTimer: NodeJS.Timeout | undefined;
   private isOver = false;
 
-  constructor(readonly delivery: Delivery) {
+  constructor(readonly delivery: StepHost) {
     this.journal = new Journal(this);
     this.branches = new SlowBranches(delivery, () => this.proceed());
   }

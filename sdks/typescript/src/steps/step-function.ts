@@ -10,9 +10,8 @@ import { parseJson } from "../gen/conversions.js";
 import { type Usage, usageNames, usageReport } from "../jobs/agent.js";
 import { Outcome } from "../jobs/outcome.js";
 import { type StandardSchema, validated } from "../jobs/schema.js";
-import { verdictOnError } from "../worker/attempt.js";
-import { OutputWriter } from "../worker/output-writer.js";
 import { describe } from "./failure.js";
+import { OutputWriter } from "./output-calls.js";
 import { Interrupted, type StepOptions, type StepRun } from "./step-api.js";
 import { actionOf } from "./step-errors.js";
 import type { Call, Execution } from "./step-execution.js";
@@ -148,7 +147,7 @@ export async function runStep(
   } catch (cause) {
     const thrown = cause instanceof Outcome ? cause : (step.timeout ?? cause);
     const isMisuse = thrown instanceof CorvoError && thrown.reason === "NESTED_STEP";
-    const verdict = isMisuse ? execution.halt!.verdict : await verdictOnError(thrown, delivery, delivery.handling);
+    const verdict = isMisuse ? execution.halt!.verdict : await delivery.verdictOnError(thrown);
     // A snooze is not an error, and an error that a shutdown has caused is not the step's fault.
     const isCutOff = delivery.interrupted && !(delivery.isShuttingDown && verdict.by);
     if (verdict.call !== "fail" || isMisuse || isCutOff) {

@@ -1,4 +1,5 @@
-import type { Worker, WorkerEvent, WorkerOptions } from "../worker/worker.js";
+import type { Worker } from "../worker/worker.js";
+import type { WorkerEvent, WorkerOptions } from "../worker/worker-options.js";
 
 type Named<T extends WorkerEvent["type"]> = Extract<WorkerEvent, { type: T }>;
 

@@ -10,8 +10,8 @@ import {
   type LifecycleStreamResponseSchema,
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { newRequestId } from "../core/calls.js";
 import { afterUnknown, CorvoError, cancelled, toCorvoError } from "../core/errors.js";
-import { newRequestId } from "../jobs/requests.js";
 
 export type FrameRequest = LifecycleStreamRequestInit & { requestId: number };
 

@@ -1,36 +1,12 @@
 // Runs one attempt: it calls the handler, and decides from the result or the error what to report to the server.
 
 import { scopes } from "../core/job-scope.js";
-import { Outcome, type Verdict, verdictOn } from "../jobs/outcome.js";
-import { type StandardSchema, validated } from "../jobs/schema.js";
+import { type Verdict, verdictOn } from "../jobs/outcome.js";
+import { validated } from "../jobs/schema.js";
 import { inTrace, isTracing } from "../jobs/trace.js";
-import { JobCancelled, StepFailed } from "../steps/step-api.js";
-import type { Delivery, JobContext } from "./delivery.js";
+import type { Delivery } from "./delivery.js";
+import type { Handling } from "./job-context.js";
 import { type Middleware, through } from "./middleware.js";
-
-/**
- * Processes one job. Its return value is stored as the job's result, and a thrown error fails the attempt. Return or
- * throw an `Outcome` to snooze, discard or cancel the job instead.
- */
-export type Handler<Payload, Result> = (
-  payload: Payload,
-  context: JobContext<Payload>,
-) => Promise<Result | Outcome> | Result | Outcome;
-
-/**
- * Turns an error that a handler threw into an outcome, such as `outcome.discard()`. Return undefined to fail the
- * attempt as usual.
- */
-export type OnError = (error: unknown, context: JobContext) => Outcome | undefined | Promise<Outcome | undefined>;
-
-/** The handler of one queue, with its options. */
-export interface Handling {
-  readonly handler: Handler<unknown, unknown>;
-  readonly schema: StandardSchema | undefined;
-  readonly onError: OnError | undefined;
-  readonly timeoutMs: number | undefined;
-  readonly weight: number | undefined;
-}
 
 /**
  * Runs one attempt: validates the payload, calls the middleware and the handler, and decides what to report. Never
@@ -53,7 +29,7 @@ export async function attempt(
   } catch (thrown) {
     const halt = delivery.execution?.halt;
     const isDecided = halt && (!halt.stepError || halt.stepError.thrown === thrown);
-    return delivery.conclude(isDecided ? halt.verdict : await verdictOnError(thrown, delivery, handling));
+    return delivery.conclude(isDecided ? halt.verdict : await delivery.verdictOnError(thrown));
   }
 }
 
@@ -62,7 +38,7 @@ function runWrapped(delivery: Delivery, middleware: readonly Middleware[]): Prom
   let cutOff: { thrown: unknown } | undefined;
   const handle = () =>
     validateAndHandle(delivery).catch((thrown) => {
-      if (isCutOff(thrown, delivery)) cutOff = { thrown };
+      if (delivery.isCutOffWith(thrown)) cutOff = { thrown };
       throw thrown;
     });
   const run = () =>
@@ -77,34 +53,4 @@ async function validateAndHandle(delivery: Delivery): Promise<unknown> {
   if (!handling) throw new Error(`This worker has no handler for queue "${job.queue}". Add one with worker.handle().`);
   if (handling.schema) job.restore(await validated(handling.schema, job.payload));
   return delivery.run(handling.handler);
-}
-
-/**
- * Decides what to report after a handler threw. If `onError` throws too, its error replaces the original. Never
- * rejects.
- */
-export async function verdictOnError(
-  thrown: unknown,
-  context: Delivery,
-  handling: Handling | undefined,
-): Promise<Verdict> {
-  if (isCutOff(thrown, context)) return failed(thrown);
-  try {
-    const chosen = thrown instanceof Outcome ? thrown : await handling?.onError?.(thrown, context);
-    return chosen ? verdictOn(chosen, context.job) : failed(thrown);
-  } catch (second) {
-    if (second instanceof Outcome) return verdictOnError(second, context, undefined);
-    return failed(second);
-  }
-}
-
-/** Once a shutdown has interrupted a handler, every error counts as its result, unless the handler chose an outcome. */
-function isCutOff(thrown: unknown, delivery: Delivery): boolean {
-  return delivery.isShuttingDown && !(thrown instanceof Outcome);
-}
-
-/** A step that has failed for good, or was cancelled, would fail in every further attempt too. */
-function failed(thrown: unknown): Verdict {
-  const isFinal = thrown instanceof StepFailed || thrown instanceof JobCancelled;
-  return { call: "fail", thrown, how: isFinal ? { final: true } : {} };
 }

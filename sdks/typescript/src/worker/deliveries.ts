@@ -6,17 +6,17 @@ import { StepAction } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CorvoClient } from "../client/client.js";
 import type { ReleaseOptions } from "../client/work-calls.js";
+import { newRequestId } from "../core/calls.js";
 import { CorvoError, isAboutContent, toCorvoError } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import type { AckFields } from "../jobs/agent.js";
 import { FetchedJob } from "../jobs/fetched-job.js";
 import type { Verdict } from "../jobs/outcome.js";
-import { newRequestId } from "../jobs/requests.js";
 import { describe } from "../steps/failure.js";
 import { StepBackend } from "../steps/step-backend.js";
 import { actionOf } from "../steps/step-errors.js";
-import { attempt, type Handling, verdictOnError } from "./attempt.js";
+import { attempt } from "./attempt.js";
 import { Delivery } from "./delivery.js";
 import type { Handlers } from "./handlers.js";
 import type { WorkerCounters } from "./health.js";
@@ -206,7 +206,7 @@ export class Deliveries {
     if (timeLimitMs > 0 && timeLimitMs <= (timeoutMs ?? timeLimitMs))
       delivery.timer = setTimeout(() => delivery.lose(), timeLimitMs);
     else if (timeoutMs !== undefined)
-      delivery.timer = setTimeout(() => void this.expire(delivery, handling, timeoutMs), timeoutMs);
+      delivery.timer = setTimeout(() => void this.expire(delivery, timeoutMs), timeoutMs);
     const startMs = performance.now();
     delivery.hasSlot = true;
     const verdict = await attempt(delivery, handling, this.worker.middleware);
@@ -232,13 +232,13 @@ export class Deliveries {
   }
 
   /** Fails an attempt whose handler's time limit has passed. */
-  private async expire(delivery: Delivery, handling: Handling | undefined, timeoutMs: number): Promise<void> {
+  private async expire(delivery: Delivery, timeoutMs: number): Promise<void> {
     this.startGrace(delivery);
     if (delivery.state !== "running" || delivery.acknowledged) return;
     const message = `The handler did not finish within its time limit of ${timeoutMs} ms (handlerTimeoutMs).`;
     const error = new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
     delivery.end(error);
-    this.report(delivery, await verdictOnError(error, delivery, handling));
+    this.report(delivery, await delivery.verdictOnError(error));
   }
 
   /** A handler that was told to stop keeps its slot for the grace period. JavaScript cannot stop it, so it may run on after that. */

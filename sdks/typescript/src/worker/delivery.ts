@@ -1,4 +1,5 @@
 // A job while a worker holds it, which is also the context that its handler receives.
+
 import { getEventListeners } from "node:events";
 import type { CommitOptions, Committed } from "../client/commit.js";
 import { CorvoError, isLeaseLost } from "../core/errors.js";
@@ -7,77 +8,24 @@ import type { Usage } from "../jobs/agent.js";
 import type { FetchedJob } from "../jobs/fetched-job.js";
 import { type LimitReport, withCharge, withPause } from "../jobs/limit-reports.js";
 import type { Ending, Verdict } from "../jobs/outcome.js";
+import { Outcome, verdictOn } from "../jobs/outcome.js";
+import { OutputWriter } from "../steps/output-calls.js";
 import type { OutputCalls, StepCalls } from "../steps/step-api.js";
+import { JobCancelled, StepFailed } from "../steps/step-api.js";
 import type { StepBackend } from "../steps/step-backend.js";
 import * as calls from "../steps/step-calls.js";
 import * as children from "../steps/step-children.js";
 import { type Call, Execution } from "../steps/step-execution.js";
+import type { StepHost } from "../steps/step-host.js";
 import { isRolledBack } from "../steps/step-rollback.js";
-import type { Handler, Handling } from "./attempt.js";
-import { Output, OutputWriter } from "./output-writer.js";
-
-/** The second argument of a handler: the job's details, its abort signal, and functions that report to the server. */
-export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
-  /** The job's ID. */
-  readonly id: string;
-  /** The job, with its ID, attempt number, tags, flow and last checkpoint. */
-  readonly job: FetchedJob<Payload>;
-  /**
-   * The fencing token, a number that increases with every delivery. Store it with your own writes and reject smaller
-   * tokens, so that a stalled worker cannot overwrite a newer result.
-   */
-  readonly fence: number;
-  /**
-   * Aborted when the handler should stop. Pass it to `fetch` and other slow calls.
-   *
-   * `signal.reason` is a `CorvoError`. Its `reason` is `LEASE_LOST` if the job was cancelled or its lease expired,
-   * `TIMEOUT` after the job's `timeLimitMs` or the handler's `handlerTimeoutMs`, or `SHUTDOWN` after the worker's
-   * `shutdownTimeoutMs`. After `SHUTDOWN`, you have 2 seconds to save a checkpoint before the job is released to another
-   * worker. The reason is `INTERRUPTED` when a step has ended the attempt.
-   *
-   * A suspension does not abort the signal, so that a parallel branch can finish its read and reach its next step. Nor
-   * does a plain cancellation of a job with steps, which reaches the handler as `JobCancelled`.
-   */
-  readonly signal: AbortSignal;
-  /**
-   * When the lease expires unless it is renewed, by the server's clock. The worker renews it automatically. It is
-   * undefined until the first heartbeat.
-   */
-  readonly leaseExpiresAt: Date | undefined;
-  /**
-   * Saves the handler's state, so that the next attempt can resume from `job.checkpoint`. The value can be any JSON of
-   * up to 256 KiB. Rejects with the reason `LEASE_LOST` if this worker no longer has the job.
-   */
-  checkpoint(value: unknown): Promise<void>;
-  /**
-   * Reports the tokens and cost that were used since the last report, and returns true if the job has exceeded a
-   * budget. If that budget holds or cancels the job, `signal` is aborted. Rejects with the reason `LEASE_LOST` if this
-   * worker no longer has the job.
-   */
-  usage(usage: Usage): Promise<boolean>;
-  /**
-   * Reports the real cost of this attempt to one of the job's rate limits, such as the tokens that a model has used. It
-   * replaces the cost that the job was enqueued with, and several calls for one limit add up. The sum is sent with the
-   * attempt's outcome. Throws a `RangeError` if the job does not use the limit, or if `cost` is not 0 to 1,000,000,000.
-   */
-  charge(limit: string, cost: number): void;
-  /**
-   * Publishes the job's progress, such as `{ percent: 40 }`, to the dashboard and to event subscribers. You do not have
-   * to await it. Rejects with the reason `LEASE_LOST` if this worker no longer has the job.
-   */
-  progress(value: Record<string, unknown>): Promise<void>;
-  /**
-   * Atomically saves a checkpoint, reports usage and enqueues child jobs. It also completes the job, so that the
-   * handler's return value is ignored, unless you set `keep: true`. Rejects if this worker no longer has the job.
-   */
-  commit<Payloads extends readonly unknown[]>(commit: CommitOptions<Payloads>): Promise<Committed>;
-}
+import type { Handler, Handling, JobContext } from "./job-context.js";
+import { Output } from "./output-writer.js";
 
 /**
  * A job that this worker holds. It is `ready` while it waits for a slot, `running` while its handler runs, and
  * `finished` while its outcome is being reported. It is `lost` if the lease is gone, even if the handler still runs.
  */
-export class Delivery implements JobContext {
+export class Delivery implements JobContext, StepHost {
   state: "ready" | "running" | "finished" | "lost" = "ready";
   leaseExpiresAt: Date | undefined;
   /** True if a commit has already acknowledged the job. */
@@ -169,6 +117,25 @@ export class Delivery implements JobContext {
   leaveHalted(verdict: Verdict, stepError: { thrown: unknown } | undefined): void {
     const failure = stepError ?? (verdict.call === "fail" && !isRolledBack(verdict.thrown) ? verdict : undefined);
     this.leaveHandler(this.resolveRun, failure && Promise.reject(failure.thrown));
+  }
+
+  /**
+   * Decides what to report after the handler or a step threw. If `onError` throws too, its error replaces the original.
+   * Never rejects.
+   */
+  async verdictOnError(thrown: unknown): Promise<Verdict> {
+    if (this.isCutOffWith(thrown)) return failed(thrown);
+    try {
+      const chosen = thrown instanceof Outcome ? thrown : await this.handling?.onError?.(thrown, this);
+      return chosen ? verdictOn(chosen, this.job) : failed(thrown);
+    } catch (second) {
+      return second instanceof Outcome ? this.verdictOnError(second) : failed(second);
+    }
+  }
+
+  /** Once a shutdown has interrupted a handler, every error counts as its result, unless the handler chose an outcome. */
+  isCutOffWith(thrown: unknown): boolean {
+    return this.isShuttingDown && !(thrown instanceof Outcome);
   }
 
   /** Marks the attempt as over, and caches the job's records if it will probably run again. */
@@ -399,6 +366,12 @@ function lostLeaseError({ timeLimitMs }: FetchedJob, heldMs: number): CorvoError
     return new CorvoError(leaseLost, { code: "aborted", reason: "LEASE_LOST" });
   const message = `The attempt did not finish within the job's time limit of ${timeLimitMs} ms (timeLimitMs).`;
   return new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
+}
+
+/** A step that has failed for good, or was cancelled, would fail in every further attempt too. */
+function failed(thrown: unknown): Verdict {
+  const isFinal = thrown instanceof StepFailed || thrown instanceof JobCancelled;
+  return { call: "fail", thrown, how: isFinal ? { final: true } : {} };
 }
 
 function isPlainObject(value: unknown): value is Record<string, unknown> {

@@ -3,7 +3,7 @@
 
 import { checkOptions } from "../core/option-names.js";
 import { matchesPattern } from "../core/queue-pattern.js";
-import type { Handling } from "./attempt.js";
+import type { Handling } from "./job-context.js";
 
 /** Selects all queues whose names match a pattern. */
 export interface QueuePattern {

@@ -1,8 +1,8 @@
 // Connects the console and logging libraries to the output of whichever job and step is running.
 import { Writable } from "node:stream";
 import { format } from "node:util";
+import type { LogLevel } from "../core/job-output.js";
 import { scopes } from "../core/job-scope.js";
-import type { LogLevel } from "../jobs/job-records.js";
 
 const consoleLevels = { debug: "debug", log: "info", info: "info", warn: "warn", error: "error" } as const;
 let restoreConsole: (() => void) | undefined;

@@ -1,5 +1,5 @@
 // Middleware, which wraps every handler of a worker.
-import type { JobContext } from "./delivery.js";
+import type { JobContext } from "./job-context.js";
 
 /**
  * Wraps every handler of a worker, for example for logging or metrics. `next()` runs the remaining middleware and the

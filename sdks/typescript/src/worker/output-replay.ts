@@ -1,8 +1,20 @@
 // Keeps a replay from repeating what the handler has written outside of steps. Text and data have a position, which the
 // server stores with the output. Log lines often contain times, so they depend on how far the replay has come instead.
+
 import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
-import type { Delivery } from "./delivery.js";
-import type { Entry } from "./output-writer.js";
+import type { LogLevel } from "../core/job-output.js";
+import type { StepHost } from "../steps/step-host.js";
+
+export interface Entry {
+  kind: OutputKind;
+  step: string;
+  text: string;
+  dataJson?: string;
+  level?: LogLevel;
+  reset?: boolean;
+  /** Describes the text and data outside of steps, up to and including this entry. */
+  position?: string;
+}
 
 export class OutputReplay {
   /** True if readers already have the beginning of the handler's text and data, so that no entry may reset it. */
@@ -15,7 +27,7 @@ export class OutputReplay {
   private readonly logs: Entry[] = [];
 
   constructor(
-    private readonly delivery: Delivery,
+    private readonly delivery: Pick<StepHost, "job" | "execution">,
     private readonly write: (entry: Entry) => void,
   ) {
     this.storedCount = Number.parseInt(delivery.job.outputPosition, 10) || 0;

@@ -1,15 +1,15 @@
 // Buffers the output of one delivery and sends it in order. Output never fails a job, so nothing here throws: whatever
 // cannot be stored is replaced by a warning.
+
 import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type CorvoError, isLeaseLost } from "../core/errors.js";
-import { currentStep } from "../core/job-scope.js";
+import type { JobOutput, LogLevel } from "../core/job-output.js";
 import { jsonText } from "../core/json.js";
-import type { LogLevel } from "../jobs/job-records.js";
 import { describe } from "../steps/failure.js";
-import type { OutputCalls } from "../steps/step-api.js";
 import { isServerFull } from "../steps/step-backend.js";
+import type { StepHost } from "../steps/step-host.js";
 import { itemBytesMin, takeBatch, totalBytes } from "../transport/batcher.js";
-import type { Delivery } from "./delivery.js";
+import type { Entry } from "./output-replay.js";
 import { OutputReplay } from "./output-replay.js";
 
 const entryBytesMax = 64 * 1024;
@@ -17,18 +17,12 @@ const entryBytesMax = 64 * 1024;
 const textLengthMax = 20_000;
 const bufferBytesMax = 8 * 1024 * 1024;
 
-export interface Entry {
-  kind: OutputKind;
-  step: string;
-  text: string;
-  dataJson?: string;
-  level?: LogLevel;
-  reset?: boolean;
-  /** Describes the text and data outside of steps, up to and including this entry. */
-  position?: string;
+/** What the output needs to know about its delivery. */
+interface Owner extends Pick<StepHost, "job" | "backend" | "execution" | "acknowledged"> {
+  readonly state: "ready" | "running" | "finished" | "lost";
 }
 
-export class Output {
+export class Output implements JobOutput {
   readonly replay: OutputReplay;
   private buffer: { entry: Entry; bytes: number }[] = [];
   private bufferBytes = 0;
@@ -42,7 +36,7 @@ export class Output {
   private isFlushQueued = false;
   private hasWarned = false;
 
-  constructor(private readonly delivery: Delivery) {
+  constructor(private readonly delivery: Owner) {
     this.replay = new OutputReplay(delivery, (entry) => this.accept(entry));
   }
 
@@ -147,39 +141,6 @@ export class Output {
     process.emitWarning(`Could not store the output of job ${this.delivery.job.id}: ${error.message}`, "CorvoWarning");
   }
 }
-
-/** The output calls of a handler or a step. They are getters, so that you can destructure them and unused calls are free. */
-export class OutputWriter implements OutputCalls {
-  readonly #delivery: Delivery;
-  readonly #step: string | undefined;
-
-  /** Without `step`, each entry belongs to the step whose function is the caller. */
-  constructor(delivery: Delivery, step?: string) {
-    this.#delivery = delivery;
-    this.#step = step;
-  }
-
-  get write(): OutputCalls["write"] {
-    // Streams of tokens often have chunks without text.
-    return (text) => this.#delivery.openOutput().write(this.#stepName(), asText(text ?? ""));
-  }
-
-  get data(): OutputCalls["data"] {
-    return (value) => this.#delivery.openOutput().data(this.#stepName(), value);
-  }
-
-  get log(): OutputCalls["log"] {
-    const at = (level: LogLevel) => (message: string, fields?: object) =>
-      this.#delivery.openOutput().log(this.#stepName(), level, asText(message), fields);
-    return Object.assign(at("info"), { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") });
-  }
-
-  #stepName(): string {
-    return this.#step ?? currentStep(this.#delivery);
-  }
-}
-
-const asText = (value: unknown): string => (typeof value === "string" ? value : describe(value).error);
 
 /** Returns as much of the text as fits into an entry, without cutting a surrogate pair in half. */
 function prefix(text: string): string {

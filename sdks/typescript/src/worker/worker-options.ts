@@ -8,8 +8,8 @@ import { checkedMs } from "../core/retry.js";
 import type { FetchedJob, WorkerOrder } from "../jobs/fetched-job.js";
 import { describe } from "../steps/failure.js";
 import { isRolledBack } from "../steps/step-rollback.js";
-import type { OnError } from "./attempt.js";
 import { type HealthAddress, healthAddress } from "./health.js";
+import type { OnError } from "./job-context.js";
 
 /** The options of a `Worker`. The constructor throws if an option is unknown or out of range. */
 export interface WorkerOptions {

@@ -8,9 +8,9 @@ import type { WorkerFacts, WorkerOrder } from "../jobs/fetched-job.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import { describe } from "../steps/failure.js";
 import { sdkName, sdkVersion } from "../transport/transport-options.js";
-import type { Handler, OnError } from "./attempt.js";
 import { checkedPattern, Handlers, type QueuePattern } from "./handlers.js";
 import { WorkerCounters } from "./health.js";
+import type { Handler, OnError } from "./job-context.js";
 import { LeaseKeeper } from "./lease-keeper.js";
 import type { Middleware } from "./middleware.js";
 import { ScheduleSet } from "./schedule-set.js";
@@ -24,12 +24,6 @@ import {
   type WorkerOptions,
   warnings,
 } from "./worker-options.js";
-
-export type { Handler, OnError } from "./attempt.js";
-export type { JobContext } from "./delivery.js";
-export type { QueuePattern } from "./handlers.js";
-export type { Middleware } from "./middleware.js";
-export type { WorkerEvent, WorkerOptions } from "./worker-options.js";
 
 /** The options of `worker.handle`, which apply to one queue. */
 export interface HandlerOptions {
