@@ -33,6 +33,7 @@ const layers = {
     "codeq",
     "app",
   ],
+  "sdks/typescript/src/": ["core", "gen", "transport", "jobs", "client", "steps", "worker", "fakes", "nestjs|ai"],
 };
 
 /** Forbids each folder to import from the other folders of its own layer and from all higher layers. */
@@ -52,6 +53,21 @@ const forbidden = [
     name: "the TypeScript SDK is a client, so it may only import the generated public API",
     from: { path: "^sdks/typescript/", pathNot: "/testing/" },
     to: { path: "^(packages|server)/" },
+  },
+  {
+    name: "the layers of the SDK may not import its entry points",
+    from: { path: "^sdks/typescript/src/[^/]+/", pathNot: "/src/(nestjs|ai|testing)/" },
+    to: { path: "^sdks/typescript/src/[^/]+$" },
+  },
+  {
+    name: "an adapter of the SDK may only import its own files and index.ts",
+    from: { path: "^sdks/typescript/src/(nestjs|ai)[./]" },
+    to: { path: "^sdks/typescript/src/", pathNot: "^sdks/typescript/src/($1/|index\\.ts$)" },
+  },
+  {
+    name: "only the SDK's files in steps/ may be part of a cycle",
+    from: { path: "^sdks/typescript/src/", pathNot: "^sdks/typescript/src/steps/" },
+    to: { circular: true },
   },
   {
     name: "the engine may only import @corvo/protocol, @corvo/gen and the protobuf runtime",
@@ -85,8 +101,8 @@ export async function findImportFaults(baseDir) {
   return [...broken, ...folderCycles(output.modules)];
 }
 
-/** An entry point gathers all folders of its package, and none of them imports it. */
-const entryPoint = /\/src\/(index|main)\.tsx?$/;
+/** An entry point gathers the folders of its package. In the SDK, every file of the top folder is one. */
+const entryPoint = /\/src\/(index|main)\.tsx?$|^sdks\/typescript\/src\/[^/]+$/;
 
 /**
  * Finds the imports that are part of a cycle between folders. The folder rule of dependency-cruiser would miss a cycle

@@ -19,6 +19,14 @@ test("the lint finds planted cycles and imports from higher layers, also if only
     "packages/storage/src/log/segment.ts": "../leaf.js",
     "server/src/auth/guard.ts": "../app/leaf.js",
     "packages/protocol/src/limits.ts": "../../replica/src/leaf.js",
+    "sdks/typescript/src/steps/host.ts": "../worker/leaf.js",
+    "sdks/typescript/src/jobs/job.ts": "../leaf.js",
+    "sdks/typescript/src/ai/tools.ts": "../core/leaf.js",
+    // Two files of one folder import each other, which the SDK allows only in steps/.
+    "sdks/typescript/src/client/one.ts": "./two.js",
+    "sdks/typescript/src/client/two.ts": "./one.js",
+    "sdks/typescript/src/steps/one.ts": "./two.js",
+    "sdks/typescript/src/steps/two.ts": "./one.js",
   };
   const write = (path: string, text: string): void => {
     mkdirSync(dirname(path), { recursive: true });
@@ -38,6 +46,10 @@ test("the lint finds planted cycles and imports from higher layers, also if only
     "packages/raft/src/peers/link.ts which is part of a cycle between packages/raft/src/peers and packages/raft/src/*",
     "packages/view/src/a/one/first.ts which is part of a cycle between packages/view/src/a and packages/view/src/b",
     "packages/view/src/b/second.ts which is part of a cycle between packages/view/src/b and packages/view/src/a",
+    "sdks/typescript/src/ai/tools.ts but an adapter of the SDK may only import its own files and index.ts",
+    "sdks/typescript/src/client/one.ts but only the SDK's files in steps/ may be part of a cycle",
+    "sdks/typescript/src/jobs/job.ts but the layers of the SDK may not import its entry points",
+    "sdks/typescript/src/steps/host.ts but sdks/typescript/src/steps may only import from lower layers",
     "server/src/auth/guard.ts but server/src/auth may only import from lower layers",
   ]);
 });
