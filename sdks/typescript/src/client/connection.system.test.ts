@@ -57,6 +57,7 @@ async function throughProxy(queue: string): Promise<{
 test("a call whose answer was lost is repeated and takes effect once", async () => {
   const { through, losing, end } = await throughProxy("lost");
   try {
+    await through.enqueue("other", 1); // The first enqueue would wait for the server's version.
     const { id } = await losing(() => through.enqueue("lost", { n: 1 }), "enqueued");
     expect((await client.queues()).find(({ name }) => name === "lost")).toMatchObject({ enqueued: 1 });
     const [job] = await client.fetch(["lost"], { waitMs: 0 });

@@ -32,6 +32,7 @@ class FakeCluster {
 
   readonly open = (url: string) => ({
     transport: createRouterTransport(({ rpc }) => {
+      rpc(WorkerService.method.getServerInfo, () => ({ features: ["flow"] }));
       rpc(WorkerService.method.enqueue, (_, { responseHeader }) => {
         this.reach(url, "enqueue");
         if (url !== this.leader) responseHeader.set("Corvo-Leader", this.named ?? this.leader);
