@@ -4,8 +4,7 @@
 import { create } from "@bufbuild/protobuf";
 import { BatchService } from "@corvo/gen/corvo/v1/batch_pb.js";
 import { BudgetSchema, BudgetService } from "@corvo/gen/corvo/v1/budget_pb.js";
-import type { CallOptions, ChangeOptions } from "../core/calls.js";
-import { changeOptionNames } from "../core/calls.js";
+import { type CallOptions, type ChangeOptions, changeOptionNames } from "../core/calls.js";
 import { checkOptions } from "../core/option-names.js";
 import { AccessBase, BatchesBase, BudgetsBase } from "../gen/calls.gen.js";
 import { checkedNumber, checkedQueue } from "../gen/conversions.js";

@@ -4,8 +4,7 @@
 import { eventTypes } from "@corvo/gen/corvo/event-types.js";
 import { OutputService } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type StepRecord, StepService } from "@corvo/gen/corvo/v1/step_pb.js";
-import type { CallOptions, ChangeOptions } from "../core/calls.js";
-import { callOptionNames, changeOptionNames } from "../core/calls.js";
+import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
 import { CorvoError, reportDamaged, toCorvoError } from "../core/errors.js";
 import { jsonText } from "../core/json.js";
 import { checkOptions } from "../core/option-names.js";

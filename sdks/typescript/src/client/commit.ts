@@ -5,8 +5,7 @@ import { newRequestId } from "../core/calls.js";
 import { jsonText } from "../core/json.js";
 import { type Usage, usageReport } from "../jobs/agent.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
-import type { JobToAdd } from "../jobs/requests.js";
-import { checkedRequests } from "../jobs/requests.js";
+import { checkedRequests, type JobToAdd } from "../jobs/requests.js";
 import type { LeaseOptions } from "./client-options.js";
 
 /** The changes that a commit makes. Either all of them take effect, or none does. */

@@ -2,16 +2,14 @@
 // `client.schedules` are generated.
 
 import { CatchUpPolicySchema, OverlapPolicySchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
-import type { CallOptions, ChangeOptions } from "../core/calls.js";
-import { changeOptionNames } from "../core/calls.js";
+import { type CallOptions, type ChangeOptions, changeOptionNames } from "../core/calls.js";
 import { checkOptions } from "../core/option-names.js";
 import { SchedulesBase } from "../gen/calls.gen.js";
 import { checkedType, enumNumber } from "../gen/conversions.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
 import { enqueueOptionNames } from "../jobs/job-options.js";
 import { checkedRequest } from "../jobs/requests.js";
-import type { ScheduleOptions } from "../jobs/schedule-options.js";
-import { scheduleOptionNames } from "../jobs/schedule-options.js";
+import { type ScheduleOptions, scheduleOptionNames } from "../jobs/schedule-options.js";
 
 /** Manages schedules, which enqueue jobs at recurring times. Use it as `client.schedules`. */
 export class Schedules extends SchedulesBase {

@@ -1,8 +1,7 @@
 // The calls of `client.search` that are written by hand, because they take a job filter in a form of their own.
 import { BulkService } from "@corvo/gen/corvo/v1/bulk_pb.js";
 import { SearchService } from "@corvo/gen/corvo/v1/search_pb.js";
-import type { CallOptions, ChangeOptions } from "../core/calls.js";
-import { callOptionNames, changeOptionNames } from "../core/calls.js";
+import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
 import { CorvoError, reportDamaged } from "../core/errors.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { SearchBase } from "../gen/calls.gen.js";

@@ -2,8 +2,13 @@
 
 import { createContextValues } from "@connectrpc/connect";
 import type { EnqueueOutcome, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
-import type { CallOptions, ChangeOptions } from "../core/calls.js";
-import { callOptionNames, changeOptionNames, newRequestId } from "../core/calls.js";
+import {
+  type CallOptions,
+  type ChangeOptions,
+  callOptionNames,
+  changeOptionNames,
+  newRequestId,
+} from "../core/calls.js";
 import type { Enqueued } from "../core/enqueued.js";
 import { CorvoError, emptyResponse, toCorvoError } from "../core/errors.js";
 import { jsonText, objectText } from "../core/json.js";
@@ -15,8 +20,15 @@ import { FetchedJob, type HeartbeatResult, heartbeatResult, type WorkerFacts } f
 import type { FollowUp, JobDefinition } from "../jobs/job.js";
 import { type EnqueueOptions, enqueueOptionNames } from "../jobs/job-options.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
-import type { JobToAdd } from "../jobs/requests.js";
-import { callbackOf, checked, checkedRequests, enqueuedAs, enqueueRequest, textLengthOf } from "../jobs/requests.js";
+import {
+  callbackOf,
+  checked,
+  checkedRequests,
+  enqueuedAs,
+  enqueueRequest,
+  type JobToAdd,
+  textLengthOf,
+} from "../jobs/requests.js";
 import { activeTraceparent, isTracing } from "../jobs/trace.js";
 import { bytesAtMost, jobMessages, messageBytesMax, split } from "../transport/message-size.js";
 import { serverTimeoutMs } from "../transport/transport-options.js";

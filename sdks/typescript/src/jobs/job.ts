@@ -5,8 +5,7 @@ import { checkOptions } from "../core/option-names.js";
 import { checkedQueue } from "../gen/conversions.js";
 import { checkedSize, encodeFlow, type FlowOptions, mergedFlow } from "./flow.js";
 import { type EnqueueOptions, enqueueOptionNames, type FollowUpOptions } from "./job-options.js";
-import type { JobSchedule } from "./schedule-options.js";
-import { jobScheduleNames } from "./schedule-options.js";
+import { type JobSchedule, jobScheduleNames } from "./schedule-options.js";
 import { listSchema, type SchemaInput, type SchemaOutput, type StandardSchema } from "./schema.js";
 
 /**

@@ -10,14 +10,18 @@ import {
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { Enqueued } from "../core/enqueued.js";
 import { jsonText } from "../core/json.js";
-import type { OptionNames } from "../core/option-names.js";
-import { checkOptions } from "../core/option-names.js";
+import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedQueue, defined } from "../gen/conversions.js";
 import { emptyEnqueueRequest } from "../gen/converters.gen.js";
 import { mergedFlow, mergingMode } from "./flow.js";
 import type { AnyJob, FollowUp, JobDefinition } from "./job.js";
-import type { EnqueueOptions } from "./job-options.js";
-import { defaultBackoff, enqueueOptionNames, fieldsByOption, serverBackoffMaxMs } from "./job-options.js";
+import {
+  defaultBackoff,
+  type EnqueueOptions,
+  enqueueOptionNames,
+  fieldsByOption,
+  serverBackoffMaxMs,
+} from "./job-options.js";
 import { validated } from "./schema.js";
 
 /** One job in a list for `enqueueMany`, `enqueueBatch` or `commit`. */

@@ -15,8 +15,7 @@ import { CorvoClient } from "../client/client.js";
 import type { RetryOptions } from "../client/client-options.js";
 import { Enqueuer } from "../client/enqueuer.js";
 import type { RetryPolicy } from "../core/retry.js";
-import type { FrameRoutes } from "../transport/frames.js";
-import { frameMethod } from "../transport/frames.js";
+import { type FrameRoutes, frameMethod } from "../transport/frames.js";
 
 export type Answer = MessageInitShape<typeof LifecycleStreamResponseSchema>;
 

@@ -9,8 +9,7 @@ import { describe } from "../steps/failure.js";
 import { isServerFull } from "../steps/step-backend.js";
 import type { StepHost } from "../steps/step-host.js";
 import { itemBytesMin, takeBatch, totalBytes } from "../transport/batcher.js";
-import type { Entry } from "./output-replay.js";
-import { OutputReplay } from "./output-replay.js";
+import { type Entry, OutputReplay } from "./output-replay.js";
 
 const entryBytesMax = 64 * 1024;
 /** Text of this length fits into an entry, because a UTF-16 unit takes at most 3 bytes. */
