@@ -15,8 +15,8 @@ import { create } from "@bufbuild/protobuf";
 import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
 import { checkOptions } from "../core/option-names.js";
 import { type JobRef, jobRefText } from "../gen/job-ref.js";
-import type { CancelStatus, Priority, ServerInfo, PreviewRetryResult, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, EventPage, JobToken, QueueGroups, Demand, PreviewRetryOptions, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, SetRetentionOptions } from "../gen/types.gen.js";
-import { decodeServerInfo, decodePreviewRetryResult, decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeEventPage, decodeJobToken, decodeQueueGroups, decodeDemand } from "../gen/converters.gen.js";
+import type { CancelStatus, Priority, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, ServerInfo, EventPage, JobToken, QueueGroups, Demand, PreviewRetryResult, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions } from "../gen/types.gen.js";
+import { decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeServerInfo, decodeEventPage, decodeJobToken, decodeQueueGroups, decodeDemand, decodePreviewRetryResult } from "../gen/converters.gen.js";
 import { Agents, Limits, Webhooks } from "../gen/calls.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
@@ -28,56 +28,6 @@ export class ClientBase extends WorkCalls {
   readonly limits = new Limits(this.caller);
   /** Manages webhooks, which send events to other systems. */
   readonly webhooks = new Webhooks(this.caller);
-
-  /** Returns the server's version and limits. You do not need credentials to call this method. */
-  async serverInfo(options: CallOptions = {}): Promise<ServerInfo> {
-    checkOptions("serverInfo", options, { ...callOptionNames });
-    const request = {
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(workerPb.WorkerService).getServerInfo(request, call));
-    return decodeServerInfo(response);
-  }
-
-  /**
-   * Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
-   * changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
-   * For a job that has not finished, the response is empty.
-   *
-   * @param jobId The ID of the job. You can also identify the job by its key.
-   */
-  async previewRetry(jobId: JobRef, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
-    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
-    const request = {
-      jobId: jobRefText(jobId),
-      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
-      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
-      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
-      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
-    return decodePreviewRetryResult(response);
-  }
-
-  /**
-   * Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
-   * record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has
-   * finished.
-   *
-   * @param jobId The ID of the job. You can also identify the job by its key.
-   *
-   * @param name The name of the signals to delete.
-   *
-   * @returns The number of signals that were deleted.
-   */
-  async deleteSignals(jobId: JobRef, name: string, options: ChangeOptions = {}): Promise<number> {
-    checkOptions("deleteSignals", options, { ...changeOptionNames });
-    const request = {
-      jobId: jobRefText(jobId),
-      name: convert.checkedType("name", name, "string"),
-    };
-    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(stepPb.StepService).deleteSignals({ ...request, requestId }, call));
-    return response.deleted;
-  }
 
   /**
    * Returns every reason why a job is not running, along with its position in the queue and its estimated start
@@ -431,6 +381,15 @@ export class ClientBase extends WorkCalls {
     await this.caller.change(options, (call, requestId) => this.caller.stub(clusterPb.ClusterService).resumeWorker({ ...request, requestId }, call));
   }
 
+  /** Returns the server's version and limits. You do not need credentials to call this method. */
+  async serverInfo(options: CallOptions = {}): Promise<ServerInfo> {
+    checkOptions("serverInfo", options, { ...callOptionNames });
+    const request = {
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(workerPb.WorkerService).getServerInfo(request, call));
+    return decodeServerInfo(response);
+  }
+
   /**
    * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back,
    * and a scheduled or retrying job skips its delay. Use `ifState` to say which state you expect. The request
@@ -718,6 +677,47 @@ export class ClientBase extends WorkCalls {
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(schedulingPb.SchedulingService).getDemand(request, call));
     return decodeDemand(response);
+  }
+
+  /**
+   * Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
+   * changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
+   * For a job that has not finished, the response is empty.
+   *
+   * @param jobId The ID of the job. You can also identify the job by its key.
+   */
+  async previewRetry(jobId: JobRef, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
+    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
+    const request = {
+      jobId: jobRefText(jobId),
+      fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
+      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
+      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
+    };
+    const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
+    return decodePreviewRetryResult(response);
+  }
+
+  /**
+   * Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's
+   * record. The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has
+   * finished.
+   *
+   * @param jobId The ID of the job. You can also identify the job by its key.
+   *
+   * @param name The name of the signals to delete.
+   *
+   * @returns The number of signals that were deleted.
+   */
+  async deleteSignals(jobId: JobRef, name: string, options: ChangeOptions = {}): Promise<number> {
+    checkOptions("deleteSignals", options, { ...changeOptionNames });
+    const request = {
+      jobId: jobRefText(jobId),
+      name: convert.checkedType("name", name, "string"),
+    };
+    const response = await this.caller.change(options, (call, requestId) => this.caller.stub(stepPb.StepService).deleteSignals({ ...request, requestId }, call));
+    return response.deleted;
   }
 
   /**

@@ -18,7 +18,7 @@ import { type Caller, type CallOptions, type ChangeOptions, callOptionNames, cha
 import { jsonText } from "../core/json.js";
 import { checkOptions } from "../core/option-names.js";
 import { type JobRef, jobRefText } from "../gen/job-ref.js";
-import type { Page, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatches, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, WebhookInfo, SavedWebhook, WebhookDelivery, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ListChainsOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "../gen/types.gen.js";
+import type { Page, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatches, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, WebhookInfo, SavedWebhook, WebhookDelivery, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "../gen/types.gen.js";
 import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatches, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeScheduleInfo, decodeScheduleRun, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "../gen/converters.gen.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -695,28 +695,6 @@ export class BatchesBase {
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(batchPb.BatchService).getChain(request, call));
     return decodeChainInfo(response.chain ?? create(batchPb.ChainInfoSchema));
-  }
-
-  /** Iterates over chains, newest first. */
-  async *chains(options: ListChainsOptions = {}): AsyncGenerator<ChainInfo, void, undefined> {
-    let { cursor } = options;
-    do {
-      const page = await this.chainsPage({ ...options, cursor });
-      yield* page.items;
-      cursor = page.cursor;
-    } while (cursor !== "");
-  }
-
-  /** Returns one page of `chains` with a cursor, so that you can load the next page later. */
-  async chainsPage(options: ListChainsOptions = {}): Promise<Page<ChainInfo>> {
-    checkOptions("batches.chains", options, { ...callOptionNames, state: true, pageSize: true, cursor: true });
-    const request = {
-      state: options.state,
-      limit: convert.checkedLimit("pageSize", options.pageSize ?? 200, 1000),
-      cursor: options.cursor,
-    };
-    const response = await this.caller.read(options, (call) => this.caller.stub(batchPb.BatchService).listChains(request, call));
-    return { items: response.chains.map((item) => decodeChainInfo(item)), cursor: response.cursor };
   }
 
   /**
