@@ -11,12 +11,11 @@ import {
   WorkerService,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { onTestFinished } from "vitest";
-import { CorvoClient } from "../client.js";
-import type { RetryOptions } from "../client-options.js";
-import { Enqueuer } from "../enqueuer.js";
-import type { FrameRoutes } from "../frames.js";
-import { frameMethod } from "../frames.js";
-import type { RetryPolicy } from "../retry.js";
+import { CorvoClient } from "../client/client.js";
+import type { RetryOptions } from "../client/client-options.js";
+import { Enqueuer } from "../client/enqueuer.js";
+import type { RetryPolicy } from "../core/retry.js";
+import { type FrameRoutes, frameMethod } from "../transport/frames.js";
 
 export type Answer = MessageInitShape<typeof LifecycleStreamResponseSchema>;
 
@@ -31,7 +30,8 @@ function routesOf(server: FakeServer): (router: ConnectRouter) => void {
   return ({ rpc, service }) => {
     service(StepService, server.steps ?? {});
     rpc(frameMethod, (frame, { signal }) => server.frame(frame, signal));
-    for (const [name, method] of Object.entries(server.worker ?? {}))
+    const worker = { getServerInfo: () => ({ features: ["flow"] }), ...server.worker };
+    for (const [name, method] of Object.entries(worker))
       rpc(WorkerService.method[name as "ack"], method as () => object);
   };
 }

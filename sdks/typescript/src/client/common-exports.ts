@@ -1,0 +1,35 @@
+// The exports that the entry points for Node and for browsers have in common.
+
+export type { CallOptions, ChangeOptions } from "../core/calls.js";
+export type { Enqueued, JobId } from "../core/enqueued.js";
+export { CorvoError, type ErrorFacts } from "../core/errors.js";
+export type { LogLevel } from "../core/job-output.js";
+export type { Backoff } from "../core/retry.js";
+export type * from "../gen/everyday-types.gen.js";
+export type { JobRef } from "../gen/job-ref.js";
+export type { IterationOptions, Usage } from "../jobs/agent.js";
+export { FetchedJob, type HeartbeatResult, type WorkerFacts, type WorkerOrder } from "../jobs/fetched-job.js";
+export type { FlowOptions, LimitUseOptions, SequenceOptions } from "../jobs/flow.js";
+export {
+  type CollectingJobDefinition,
+  type CollectOptions,
+  type DefinitionOptions,
+  defineJob,
+  type FollowUp,
+  followUp,
+  type JobDefinition,
+  type JobName,
+} from "../jobs/job.js";
+export type { AgentLimits, EnqueueOptions, FollowUpOptions } from "../jobs/job-options.js";
+export type { JobSteps, OutputEntry, StepInfo } from "../jobs/job-records.js";
+export type { LimitReport, LimitReportOptions } from "../jobs/limit-reports.js";
+export type { JobToAdd } from "../jobs/requests.js";
+export type { JobSchedule, ScheduleOptions } from "../jobs/schedule-options.js";
+export type { StandardSchema } from "../jobs/schema.js";
+export type { Batches } from "./call-groups.js";
+export { CorvoClient } from "./client.js";
+export * from "./client-options.js";
+export type { CommitOptions, Committed } from "./commit.js";
+export { type AsyncTransaction, type OutboxRow, outbox, type SyncTransaction } from "./outbox.js";
+export type { Schedules } from "./schedules.js";
+export type { FailedStatus, Heartbeat, ReleaseOptions } from "./work-calls.js";
