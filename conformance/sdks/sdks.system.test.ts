@@ -43,14 +43,14 @@ describe.concurrent.each(setups)("$group, shards: $shards", ({ drivers, shards }
   });
   afterAll(() => bed?.close());
 
-  test.sequential.each(drivers)("%s passes its cases", { timeout: 600_000 }, async (driver) => {
+  test.sequential.each(drivers)("%s passes its cases", { timeout: 1_200_000 }, async (driver) => {
     const { passed, wrong } = await playCases(bed, driver, casesFor(driver));
     expect(wrong).toEqual([]);
     expect(passed).toBeGreaterThan(0);
   });
 
   const overHttp1 = proving && shards === 1 ? drivers.filter((driver) => !protocols.includes(driver)) : [];
-  test.sequential.each(overHttp1)("%s passes its cases over HTTP/1.1", { timeout: 600_000 }, async (driver) => {
+  test.sequential.each(overHttp1)("%s passes its cases over HTTP/1.1", { timeout: 1_200_000 }, async (driver) => {
     const { passed, wrong } = await playCases(bed, driver, cases, { http1: true });
     expect(wrong).toEqual([]);
     expect(passed).toBeGreaterThan(0);

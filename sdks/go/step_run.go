@@ -58,7 +58,7 @@ type StepRun struct {
 	Name string
 	// Key is "<job ID>/<iteration>/<name>". Pass it to other systems as an idempotency key. It is the same in every attempt, and
 	// changes only if [WithFromStep] or [WithFromStart] repeats the step after it has completed or may have been undone.
-	// It then has "<iteration>.<generation>". An imported job keeps the keys that it had under its old ID.
+	// It then has "<iteration>.<generation>".
 	Key string
 
 	call            *stepCall

@@ -23,27 +23,6 @@
     - &nothingElseUndone { taken: { event: undid }, gives: { count: 0 } }
     - { retry: { id: $job.id }, fails: WRONG_STATE }
 
-- name: the steps and undos of an imported job have the keys that they had before its export
-  steps:
-    - work:
-        worker: =w
-        handlers:
-          - queue: =q
-            program: [*charge, { step: ship, attempts: 1, program: [{ throw: no courier }] }]
-    - rest:
-        path: admin/restore
-        body:
-          jobs:
-            - queue: =q
-              workflow: { key_prefix: job_0123456789abcdef0123456789/3, carry_overs: [{ name: ship, generation: 2 }] }
-      gives: { json: { restored_jobs: 1 } }
-    - event: { event: ran, step: charge, key: job_0123456789abcdef0123456789/3/charge }
-    - event: { event: ran, step: ship, key: job_0123456789abcdef0123456789/3.2/ship }
-    - event:
-        event: undid
-        key: job_0123456789abcdef0123456789/3/charge~undo
-        originalKey: job_0123456789abcdef0123456789/3/charge
-
 - name: a job that completes has no rollback, even after a caught failure
   steps:
     - work:

@@ -111,7 +111,7 @@ export interface StepRun extends OutputCalls {
   /**
    * `<job ID>/<iteration>/<step name>`. Use it as an idempotency key. It is the same in every attempt, and changes only
    * if `fromStep` or `fromStart` repeats the step after it has completed or may have been undone. It then has
-   * `<iteration>.<generation>`. An imported job keeps the keys that it had under its old ID.
+   * `<iteration>.<generation>`.
    */
   readonly key: string;
   /**

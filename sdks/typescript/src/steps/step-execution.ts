@@ -129,9 +129,9 @@ export class Execution {
   /** Returns the idempotency key of a step. */
   keyOf(name: string): string {
     const { id, agent } = this.delivery.job;
-    const { generations, keyPrefix } = this.journal.records;
+    const { generations } = this.journal.records;
     const generation = generations.get(name);
-    return `${keyPrefix || `${id}/${agent?.iteration || 1}`}${generation ? `.${generation}` : ""}/${name}`;
+    return `${id}/${agent?.iteration || 1}${generation ? `.${generation}` : ""}/${name}`;
   }
 
   /** Runs the body of a step call. The handler sees its result, `StepFailed` or `JobCancelled`. Other errors halt it. */

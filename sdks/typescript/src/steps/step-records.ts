@@ -7,7 +7,6 @@ export interface Changes {
   readonly steps: readonly StepRecord[];
   readonly cursor: string;
   readonly generations?: Readonly<Record<string, number>>;
-  readonly keyPrefix?: string;
 }
 
 /** All records of one job, as they were at `cursor`. */
@@ -15,8 +14,6 @@ export class Records {
   readonly byName = new Map<string, StepRecord>();
   /** The generations of the steps' keys, for the steps whose generation is not 0. */
   readonly generations = new Map<string, number>();
-  /** What the steps' keys start with if the job was imported, and otherwise an empty string. */
-  keyPrefix = "";
   cursor = "";
   /** These two come from the latest update. The server changes the cursor whenever they change. */
   cancelling = false;
@@ -24,8 +21,7 @@ export class Records {
   /** An estimate of the memory that this object uses. */
   bytes = 400;
 
-  apply({ steps, cursor, generations, keyPrefix }: Changes): void {
-    if (keyPrefix) this.keyPrefix = keyPrefix;
+  apply({ steps, cursor, generations }: Changes): void {
     for (const name in generations) {
       this.generations.set(name, generations[name]);
       this.bytes += 600;

@@ -19,8 +19,6 @@ from .._core import conversions as convert
 from .._core.conversions import Duration
 from .flow_types import Flow, decode_flow
 from .words_gen import (
-    StepKind,
-    StepState,
     WaitCode,
     WaitKind,
     JobState,
@@ -42,9 +40,6 @@ from .._core.calls import Calls, SyncCalls
 from .._core.job_ref import JobRef, job_ref_text
 from .._core.threads import iterate, run
 from .types_gen import (
-    ServerInfo,
-    PreviewRetryResult,
-    PreviewedStep,
     Explanation,
     WaitReason,
     RootCause,

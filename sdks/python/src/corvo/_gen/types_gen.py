@@ -19,8 +19,6 @@ from .._core import conversions as convert
 from .._core.conversions import Duration
 from .flow_types import Flow, decode_flow
 from .words_gen import (
-    StepKind,
-    StepState,
     WaitCode,
     WaitKind,
     JobState,
@@ -29,6 +27,8 @@ from .words_gen import (
     LimitKeyState,
     Overlap,
     CatchUp,
+    StepKind,
+    StepState,
     Backoff,
     EventType,
     CancelStatus,

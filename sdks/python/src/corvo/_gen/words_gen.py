@@ -19,10 +19,6 @@ __all__ = [
 ]
 """The types that `corvo` exports. The others are in `corvo.admin`."""
 
-StepKind = Literal["run", "wait", "call", "question", "rollback"]
-"""What a step does."""
-StepState = Literal["open", "completed", "failed", "cancelled"]
-"""The state of a step."""
 WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling"]
 """A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
 details.
@@ -45,6 +41,10 @@ CatchUp = Literal["last", "none", "all"]
 """What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
 than a minute late, not counting jitter.
 """
+StepKind = Literal["run", "wait", "call", "question", "rollback"]
+"""What a step does."""
+StepState = Literal["open", "completed", "failed", "cancelled"]
+"""The state of a step."""
 Backoff = Literal["exponential", "linear", "fixed", "none", "full_jitter", "equal_jitter"]
 """How the delay between attempts grows: `exponential`, `linear`, `fixed` or `none`. To keep jobs that failed
 together from retrying together, use `full_jitter` (a random delay up to the exponential delay) or `equal_jitter`

@@ -54,8 +54,7 @@ class StepRun:
     def key(self) -> str:
         """`<job id>/<iteration>/<name>`. A step can run more than once, so pass this value to other systems as an
         idempotency key. It is the same in every attempt, and changes only if `from_step` or `from_start` repeats
-        the step after it has completed or may have been undone. It then has `<iteration>.<generation>`. An imported
-        job keeps the keys that it had under its old ID.
+        the step after it has completed or may have been undone. It then has `<iteration>.<generation>`.
         """
         step, key = _subkey.get()
         return key if step is self else self._key
