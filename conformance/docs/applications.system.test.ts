@@ -190,7 +190,7 @@ test("the multi-tenant application works as its README says, and its check finds
 
 test(
   "the multi-tenant application exceeds no limit and reorders nothing while leaders are killed",
-  { tags: ["proof"] },
+  { tags: ["proof"], timeout: 300_000 },
   async () => {
     onTestFinished(cleanUpFromHere());
     const nodes = await threeVoters(undefined, documentedWithoutSearch);
@@ -218,5 +218,4 @@ test(
     // A lease that expires during an election makes its handler run twice, so the number of repeats can be above 0.
     await terminal.run("node check.ts", `Updates stored in order: ${updates}\n...`);
   },
-  300_000,
 );
