@@ -96,14 +96,14 @@ test("field and detail of a refusal are told", async () => {
 test("a payload that is not JSON is shown with a caret and a guess, and nothing is sent", async () => {
   expect(await corvo(["enqueue", "q", '{to: "x"}'])).toMatchObject({
     code: 2,
-    err: 'error: payload is not JSON: expected a quoted key at column 2\n  {to: "x"}\n   ^\nhint:  {"to": "x"}   ·   or read a file: @file.json\n',
+    err: `error: payload is not JSON: expected property name or '}' at column 2\n  {to: "x"}\n   ^\nhint:  {"to": "x"}   ·   or read a file: @file.json\n`,
   });
   const file = await corvo("enqueue q @m.json", { files: { "m.json": `{\n  "a": 1,\n  "b": ${"x".repeat(200)}\n}` } });
   expect(file.err).toBe(
-    `error: payload is not JSON (m.json): expected a value at line 3, column 8\n  ${`  "b": ${"x".repeat(65)}`}…\n         ^\n`,
+    `error: payload is not JSON (m.json): unexpected character at line 3, column 8\n  ${`  "b": ${"x".repeat(65)}`}…\n         ^\n`,
   );
   const far = await corvo(["enqueue", "q", `["${"é".repeat(100)}", oops]`]);
-  expect(far.err.split("\n")[0]).toBe("error: payload is not JSON: expected a value at column 106");
+  expect(far.err.split("\n")[0]).toBe("error: payload is not JSON: unexpected character at column 106");
   const [shown, caret] = far.err.split("\n").slice(1, 3);
   expect(shown[caret.indexOf("^")]).toBe("o");
   expect(await corvo("enqueue q @gone.json")).toMatchObject({

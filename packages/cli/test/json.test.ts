@@ -1,73 +1,46 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import {
-  checkJson,
   elements,
   encodeObject,
   guessJson,
   indentJson,
-  JsonSyntaxError,
+  jsonMistake,
   objectFields,
   RawJson,
   unescapeHtmlCharacters,
 } from "../src/text/json.js";
 
 function mistake(text: string): string {
-  try {
-    checkJson(text);
-    return "none";
-  } catch (error) {
-    if (error instanceof JsonSyntaxError) return `${error.offset}: ${error.expected}`;
-    throw error;
-  }
+  const found = jsonMistake(text);
+  return found ? `${found.offset}: ${found.reason}` : "none";
 }
 
-test("names what was expected and where", () => {
-  expect(mistake('{to: "x"}')).toBe("1: expected a quoted key");
-  expect(mistake('{"to" "x"}')).toBe('6: expected ":" after the key');
-  expect(mistake('{"a": 1 "b": 2}')).toBe('8: expected "," or "}"');
-  expect(mistake('{"a": 1,}')).toBe('8: expected a quoted key after ","');
-  expect(mistake("[1 2]")).toBe('3: expected "," or "]"');
-  expect(mistake("[1,]")).toBe('3: expected a value after ","');
-  expect(mistake("{'a': 1}")).toBe("1: expected a quoted key");
-  expect(mistake("['a']")).toBe("1: strings must use double quotes");
-  expect(mistake('"abc')).toBe("0: expected a closing quote for this string");
-  expect(mistake('"a\nb"')).toBe("2: a line break inside a string must be written as \\n");
-  expect(mistake('"a\\x"')).toBe("2: unknown escape; a backslash itself must be written as \\\\");
-  expect(mistake('"\\u12"')).toBe("1: expected four hexadecimal digits after \\u");
-  expect(mistake("01")).toBe("0: invalid number");
-  expect(mistake("1.")).toBe("0: invalid number");
-  expect(mistake("NaN")).toBe("0: expected a value");
-  expect(mistake("truely")).toBe("0: expected a value");
-  expect(mistake("")).toBe("0: expected a value, found nothing");
-  expect(mistake('{"a":')).toBe("5: expected a value, found the end");
-  expect(mistake('{"a": 1')).toBe('7: expected "," or "}"');
-  expect(mistake("{")).toBe('1: expected a quoted key or "}", found the end');
-  expect(mistake("1 2")).toBe("2: unexpected text after the value");
+test("says what is wrong and where, also when Node's error has no position", () => {
+  expect(mistake('{to: "x"}')).toBe("1: expected property name or '}'");
+  expect(mistake('{"to" "x"}')).toBe("6: expected ':' after property name");
+  expect(mistake('{"a": 1 "b": 2}')).toBe("8: expected ',' or '}' after property value");
+  expect(mistake('{"a": 1,}')).toBe("8: expected double-quoted property name");
+  expect(mistake("[1 2]")).toBe("3: expected ',' or ']' after array element");
+  expect(mistake("[1,]")).toBe("3: unexpected character");
+  expect(mistake("{'a': 1}")).toBe("1: expected property name or '}'");
+  expect(mistake("['a']")).toBe("1: unexpected character");
+  expect(mistake('"abc')).toBe("4: unterminated string");
+  expect(mistake('"a\nb"')).toBe("2: bad control character in string literal");
+  expect(mistake('"a\\x"')).toBe("3: bad escaped character");
+  expect(mistake('"\\u12"')).toBe("5: bad Unicode escape");
+  expect(mistake("01")).toBe("1: unexpected number");
+  expect(mistake("1.")).toBe("2: unterminated fractional number");
+  expect(mistake("NaN")).toBe("0: unexpected character");
+  expect(mistake("x at position 7")).toBe("0: unexpected character");
+  expect(mistake("truely")).toBe("4: unexpected non-whitespace character after JSON");
+  expect(mistake("")).toBe("0: unexpected end");
+  expect(mistake('{"a":')).toBe("5: unexpected end");
+  expect(mistake('{"a": 1')).toBe("7: expected ',' or '}' after property value");
+  expect(mistake("{")).toBe("1: expected property name or '}'");
+  expect(mistake("1 2")).toBe("2: unexpected non-whitespace character after JSON");
   expect(mistake("[".repeat(128) + "]".repeat(128))).toBe("none");
   expect(mistake("[".repeat(129) + "]".repeat(129))).toBe("128: expected at most 128 levels");
-});
-
-test("agrees with JSON.parse about any text", () => {
-  const almostJson = fc.oneof(
-    fc.json(),
-    fc.string(),
-    fc
-      .tuple(fc.json(), fc.nat(), fc.constantFrom("", ",", "}", '"', "\\", "1", "e", "-", " ", "\n", "."))
-      .map(([text, at, c]) => text.slice(0, at % (text.length + 1)) + c + text.slice((at % (text.length + 1)) + 1)),
-  );
-  fc.assert(
-    fc.property(almostJson, (text) => {
-      let valid = true;
-      try {
-        JSON.parse(text);
-      } catch {
-        valid = false;
-      }
-      expect(mistake(text) === "none").toBe(valid);
-    }),
-    { numRuns: 2000 },
-  );
 });
 
 test("cuts members and elements as they were written, and indents without touching scalars", () => {
@@ -88,6 +61,22 @@ test("cuts members and elements as they were written, and indents without touchi
   expect(indentJson('{"a":1.0,"b":18446744073709551615,"c":[ ],"d":{}}')).toBe(
     '{\n  "a": 1.0,\n  "b": 18446744073709551615,\n  "c": [],\n  "d": {}\n}',
   );
+});
+
+test("keeps the order of keys, repeated keys and __proto__", () => {
+  const text = '{"b":{"2":1,"1":1,"1":2},"0":"\\u00e9","__proto__":[]}';
+  expect([...objectFields(text)!]).toEqual([
+    ["b", '{"2":1,"1":1,"1":2}'],
+    ["0", '"\\u00e9"'],
+    ["__proto__", "[]"],
+  ]);
+  expect(indentJson(text).replace(/\s/g, "")).toBe(text);
+});
+
+test("cuts very deep values and very long strings, but not invalid JSON", () => {
+  const values = ["[".repeat(100_000) + "]".repeat(100_000), `"${"\\n".repeat(10_000_000)}"`];
+  expect(elements(`[${values.join(",")}]`)?.map((text) => text.length)).toEqual(values.map((text) => text.length));
+  expect(() => elements("[1, 2")).toThrow(SyntaxError);
 });
 
 test("builds requests with slices as they are", () => {

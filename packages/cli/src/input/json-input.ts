@@ -3,7 +3,8 @@
 
 import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Io } from "../core/io.js";
-import { checkJson, guessJson, JsonSyntaxError, RawJson } from "../text/json.js";
+import type { JsonMistake } from "../text/foreign-errors.js";
+import { guessJson, jsonMistake, RawJson } from "../text/json.js";
 
 /** The maximum number of characters in an error's excerpt. */
 const excerptMax = 72;
@@ -14,12 +15,8 @@ const excerptMax = 72;
  */
 export async function readJson(io: Io, name: string, given: string, example?: string): Promise<RawJson> {
   const text = await readText(io, name, given);
-  try {
-    checkJson(text);
-  } catch (error) {
-    if (error instanceof JsonSyntaxError) throw notJson(name, text, given, error, example);
-    throw error;
-  }
+  const mistake = jsonMistake(text);
+  if (mistake) throw notJson(name, text, given, mistake, example);
   return new RawJson(text.trim());
 }
 
@@ -48,7 +45,7 @@ function notJson(
   name: string,
   text: string,
   given: string,
-  mistake: JsonSyntaxError,
+  mistake: JsonMistake,
   example: string | undefined,
 ): Failure {
   const before = text.slice(0, mistake.offset);
@@ -63,7 +60,7 @@ function notJson(
     short ? (guessJson(text) ?? example) : undefined,
     example && !given.startsWith("@") ? "or read a file: @file.json" : undefined,
   ].filter(Boolean);
-  return new Failure(exitCodes.usage, `${name} is not JSON${source}: ${mistake.expected} at ${where}`, {
+  return new Failure(exitCodes.usage, `${name} is not JSON${source}: ${mistake.reason} at ${where}`, {
     detail: excerpt([...text.slice(lineStart, lineEnd)], column),
     hint: hints.length > 0 ? hints.join("   ·   ") : undefined,
   });

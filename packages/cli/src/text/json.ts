@@ -1,35 +1,26 @@
 /**
- * Validates, slices and indents JSON as text. The CLI never parses and prints JSON again, so that payloads stay exactly
- * as they were typed and 64-bit numbers stay exact.
+ * Validates, slices and indents JSON as text, so that payloads stay exactly as they were typed. Parsing and printing
+ * them again would move keys such as "2" to the front and drop repeated keys, and `JSON.parse` and `JSON.rawJSON` can
+ * keep the text only of scalars.
  */
 
-/** Where and why a text is not JSON. */
-export class JsonSyntaxError extends Error {
-  constructor(
-    readonly expected: string,
-    /** The position of the error in UTF-16 code units, starting at 0. */
-    readonly offset: number,
-  ) {
-    super(expected);
-    this.name = "JsonSyntaxError";
-  }
-}
+import { type JsonMistake, syntaxMistake } from "./foreign-errors.js";
 
 /** The server's limit. */
 const depthMax = 128;
-/** A starting depth that turns the depth limit off. Responses wrap values that have already been validated. */
-const unbounded = Number.NEGATIVE_INFINITY;
-const numberPattern = /-?(?:0|[1-9][0-9]*)(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/y;
 
 /** Valid JSON that is inserted into a request unchanged. */
 export class RawJson {
   constructor(readonly text: string) {}
 }
 
-/** Throws JsonSyntaxError unless the text is one JSON value. */
-export function checkJson(text: string): void {
-  const end = skipSpace(text, skipValue(text, skipSpace(text, 0), 1));
-  if (end < text.length) throw new JsonSyntaxError("unexpected text after the value", end);
+/** Returns the reason why the server would not accept a text as JSON, if there is one. */
+export function jsonMistake(text: string): JsonMistake | undefined {
+  const mistake = syntaxMistake(text);
+  if (mistake) return mistake;
+  for (const { token, offset, depth } of tokensOf(text))
+    if (depth === depthMax && opens(token)) return { reason: `expected at most ${depthMax} levels`, offset };
+  return undefined;
 }
 
 /**
@@ -37,18 +28,10 @@ export function checkJson(text: string): void {
  * value wins.
  */
 export function objectFields(text: string): Map<string, string> | undefined {
-  let at = skipSpace(text, 0);
-  if (text[at] !== "{") return undefined;
+  if (!text.trimStart().startsWith("{")) return undefined;
+  const parts = partsOf(text);
   const found = new Map<string, string>();
-  at = skipSpace(text, at + 1);
-  while (text[at] !== "}") {
-    const keyEnd = skipString(text, at);
-    const valueStart = skipSpace(text, skipSpace(text, keyEnd) + 1);
-    const valueEnd = skipValue(text, valueStart, unbounded);
-    found.set(JSON.parse(text.slice(at, keyEnd)) as string, text.slice(valueStart, valueEnd));
-    at = skipSpace(text, valueEnd);
-    if (text[at] === ",") at = skipSpace(text, at + 1);
-  }
+  for (let i = 0; i < parts.length; i += 2) found.set(JSON.parse(parts[i]) as string, parts[i + 1]);
   return found;
 }
 
@@ -80,17 +63,21 @@ export function rawFields(text: string): Record<string, RawJson> {
 
 /** Returns an array's elements as JSON texts, or undefined if the text is not an array. */
 export function elements(text: string): string[] | undefined {
-  let at = skipSpace(text, 0);
-  if (text[at] !== "[") return undefined;
-  const found: string[] = [];
-  at = skipSpace(text, at + 1);
-  while (text[at] !== "]") {
-    const end = skipValue(text, at, unbounded);
-    found.push(text.slice(at, end));
-    at = skipSpace(text, end);
-    if (text[at] === ",") at = skipSpace(text, at + 1);
+  return text.trimStart().startsWith("[") ? partsOf(text) : undefined;
+}
+
+/** Cuts an array into its elements, or an object into alternating names and values. Throws if it is not valid JSON. */
+function partsOf(text: string): string[] {
+  JSON.parse(text);
+  const parts: string[] = [];
+  let start = 0;
+  for (const { token, offset, depth } of tokensOf(text)) {
+    const isBoundary = depth === 0 || (depth === 1 && (token === "," || token === ":"));
+    if (!isBoundary) continue;
+    parts.push(text.slice(start, offset).trim());
+    start = offset + 1;
   }
-  return found;
+  return parts.filter((part) => part !== "");
 }
 
 /** A JSON object with these fields. Leaves out undefined values and inserts RawJson unchanged, at any depth. */
@@ -124,148 +111,40 @@ export interface JsonPaint {
 /** Indents valid JSON with two spaces per level. Scalars keep their spelling. */
 export function indentJson(text: string, paint?: JsonPaint): string {
   let out = "";
-  let level = 0;
-  let at = 0;
-  const newline = () => `\n${"  ".repeat(level)}`;
-  while ((at = skipSpace(text, at)) < text.length) {
-    const c = text[at];
-    if (c === "{" || c === "[") {
-      const next = skipSpace(text, at + 1);
-      if (text[next] === "}" || text[next] === "]") {
-        out += c + text[next];
-        at = next + 1;
-        continue;
-      }
-      level++;
-      out += c + newline();
-      at++;
-    } else if (c === "}" || c === "]") {
-      level--;
-      out += newline() + c;
-      at++;
-    } else if (c === ",") {
-      out += `,${newline()}`;
-      at++;
-    } else if (c === ":") {
-      out += ": ";
-      at++;
-    } else {
-      const end = c === '"' ? skipString(text, at) : skipScalar(text, at);
-      const token = text.slice(at, end);
-      const isKey = c === '"' && text[skipSpace(text, end)] === ":";
-      out += paint ? (isKey ? paint.key(token) : c === '"' ? paint.string(token) : paint.other(token)) : token;
-      at = end;
-    }
+  const tokens = [...tokensOf(text)];
+  for (const [i, { token, depth }] of tokens.entries()) {
+    const previous = tokens[i - 1]?.token;
+    // An empty object or array stays on one line.
+    if (previous === "," || opens(previous) !== closes(token)) out += `\n${"  ".repeat(depth)}`;
+    if (previous === ":") out += " ";
+    if (!paint || "{}[]:,".includes(token)) out += token;
+    else if (tokens[i + 1]?.token === ":") out += paint.key(token);
+    else out += token.startsWith('"') ? paint.string(token) : paint.other(token);
   }
   return out;
 }
 
-function skipScalar(text: string, start: number): number {
-  let at = start;
-  while (at < text.length && !" \t\r\n,:]}".includes(text[at])) at++;
-  return Math.max(at, start + 1);
-}
+const opens = (token: string | undefined): boolean => token === "{" || token === "[";
+const closes = (token: string): boolean => token === "}" || token === "]";
 
-function skipSpace(text: string, start: number): number {
-  let at = start;
-  while (at < text.length) {
-    const c = text.charCodeAt(at);
-    if (c !== 0x20 && c !== 0x0a && c !== 0x0d && c !== 0x09) break;
-    at++;
-  }
-  return at;
-}
-
-function skipValue(text: string, start: number, depth: number): number {
-  if (start >= text.length)
-    throw new JsonSyntaxError(
-      text.trim() === "" ? "expected a value, found nothing" : "expected a value, found the end",
-      start,
-    );
-  if (depth > depthMax && (text[start] === "{" || text[start] === "["))
-    throw new JsonSyntaxError(`expected at most ${depthMax} levels`, start);
-  switch (text[start]) {
-    case "{":
-      return skipObject(text, start, depth);
-    case "[":
-      return skipArray(text, start, depth);
-    case '"':
-      return skipString(text, start);
-  }
-  for (const word of ["true", "false", "null"]) {
-    if (text.startsWith(word, start) && !/[A-Za-z0-9_]/.test(text[start + word.length] ?? ""))
-      return start + word.length;
-  }
-  return skipNumber(text, start);
-}
-
-function skipObject(text: string, start: number, depth: number): number {
-  let at = skipSpace(text, start + 1);
-  if (text[at] === "}") return at + 1;
-  for (;;) {
-    if (at >= text.length) throw new JsonSyntaxError('expected a quoted key or "}", found the end', at);
-    if (text[at] !== '"') throw new JsonSyntaxError("expected a quoted key", at);
-    at = skipSpace(text, skipString(text, at));
-    if (text[at] !== ":") throw new JsonSyntaxError('expected ":" after the key', at);
-    at = skipSpace(text, skipValue(text, skipSpace(text, at + 1), depth + 1));
-    if (text[at] === "}") return at + 1;
-    if (text[at] !== ",") throw new JsonSyntaxError('expected "," or "}"', at);
-    at = skipSpace(text, at + 1);
-    if (text[at] === "}") throw new JsonSyntaxError('expected a quoted key after ","', at);
+/** Yields the punctuation and the scalars of valid JSON. `depth` counts the objects and arrays around a token. */
+function* tokensOf(text: string): Generator<{ token: string; offset: number; depth: number }> {
+  const pattern = /[{}[\]:,"]|[^\s{}[\]:,]+/g;
+  let depth = 0;
+  for (let match = pattern.exec(text); match; match = pattern.exec(text)) {
+    if (match[0] === '"') pattern.lastIndex = stringEnd(text, match.index);
+    const token = text.slice(match.index, pattern.lastIndex);
+    if (closes(token)) depth--;
+    yield { token, offset: match.index, depth };
+    if (opens(token)) depth++;
   }
 }
 
-function skipArray(text: string, start: number, depth: number): number {
-  let at = skipSpace(text, start + 1);
-  if (text[at] === "]") return at + 1;
-  for (;;) {
-    if (at >= text.length) throw new JsonSyntaxError('expected a value or "]", found the end', at);
-    at = skipSpace(text, skipValue(text, at, depth + 1));
-    if (text[at] === "]") return at + 1;
-    if (text[at] !== ",") throw new JsonSyntaxError('expected "," or "]"', at);
-    at = skipSpace(text, at + 1);
-    if (text[at] === "]") throw new JsonSyntaxError('expected a value after ","', at);
-  }
-}
-
-function skipString(text: string, start: number): number {
+/** Finds the end of a string with a loop, because a regular expression overflows its stack on millions of escapes. */
+function stringEnd(text: string, start: number): number {
   let at = start + 1;
-  for (;;) {
-    if (at >= text.length) throw new JsonSyntaxError("expected a closing quote for this string", start);
-    const c = text[at];
-    if (c === '"') return at + 1;
-    if (c === "\\") {
-      const next = text[at + 1];
-      if (next === "u") {
-        if (!/^[0-9a-fA-F]{4}$/.test(text.slice(at + 2, at + 6)))
-          throw new JsonSyntaxError("expected four hexadecimal digits after \\u", at);
-        at += 6;
-      } else if (next !== undefined && '"\\/bfnrt'.includes(next)) {
-        at += 2;
-      } else {
-        throw new JsonSyntaxError("unknown escape; a backslash itself must be written as \\\\", at);
-      }
-    } else {
-      if (c < " ")
-        throw new JsonSyntaxError(
-          c === "\n"
-            ? "a line break inside a string must be written as \\n"
-            : "a control character inside a string must be written as \\u00xx",
-          at,
-        );
-      at++;
-    }
-  }
-}
-
-function skipNumber(text: string, start: number): number {
-  numberPattern.lastIndex = start;
-  const match = numberPattern.exec(text);
-  if (!match)
-    throw new JsonSyntaxError(text[start] === "'" ? "strings must use double quotes" : "expected a value", start);
-  const end = start + match[0].length;
-  if (/[0-9.eE+_A-Za-z-]/.test(text[end] ?? "")) throw new JsonSyntaxError("invalid number", start);
-  return end;
+  while (at < text.length && text[at] !== '"') at += text[at] === "\\" ? 2 : 1;
+  return at + 1;
 }
 
 /**
@@ -281,11 +160,5 @@ export function guessJson(text: string): string | undefined {
     .replace(/:(\s*)([A-Za-z_][\w.@-]*)(\s*[,}])/g, (whole: string, space: string, word: string, tail: string) =>
       /^(true|false|null)$/.test(word) ? whole : `:${space}"${word}"${tail}`,
     );
-  try {
-    checkJson(guess);
-    return guess;
-  } catch (error) {
-    if (error instanceof JsonSyntaxError) return undefined;
-    throw error;
-  }
+  return jsonMistake(guess) ? undefined : guess;
 }

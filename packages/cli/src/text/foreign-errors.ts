@@ -1,0 +1,34 @@
+// Translates the errors of `JSON.parse`, which describe a mistake and its position only in their text.
+
+/** Where and why a text is not JSON. */
+export interface JsonMistake {
+  reason: string;
+  /** The position of the mistake in UTF-16 code units, starting at 0. */
+  offset: number;
+}
+
+/** Returns the first mistake in a text, or undefined if the text is one JSON value. */
+export function syntaxMistake(text: string): JsonMistake | undefined {
+  const found = reportedMistake(text);
+  if (found !== "no position") return found;
+  // Node does not say where an unexpected character is. It ends the shortest prefix that fails in the same way.
+  let [low, high] = [0, text.length - 1];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (reportedMistake(text.slice(0, middle + 1)) === "no position") high = middle;
+    else low = middle + 1;
+  }
+  return { reason: "unexpected character", offset: low };
+}
+
+function reportedMistake(text: string): JsonMistake | "no position" | undefined {
+  try {
+    JSON.parse(text);
+    return undefined;
+  } catch (error) {
+    const { message } = error as SyntaxError;
+    if (message === "Unexpected end of JSON input") return { reason: "unexpected end", offset: text.length };
+    const match = /^(.)(.*?)(?: in JSON)? at position (\d+) \(line \d+ column \d+\)$/.exec(message);
+    return match ? { reason: match[1].toLowerCase() + match[2], offset: Number(match[3]) } : "no position";
+  }
+}
