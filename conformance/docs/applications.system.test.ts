@@ -188,34 +188,33 @@ test("the multi-tenant application works as its README says, and its check finds
   );
 });
 
-test(
-  "the multi-tenant application exceeds no limit and reorders nothing while leaders are killed",
-  { tags: ["proof"], timeout: 300_000 },
-  async () => {
-    onTestFinished(cleanUpFromHere());
-    const nodes = await threeVoters(undefined, documentedWithoutSearch);
-    const terminal = await openTerminal(multiTenantPage, example("multi-tenant"), nodes.map(({ url }) => url).join());
-    await terminal.run("node api.ts", "The API is ready", "background");
-    for (let worker = 0; worker < 2; worker++) await terminal.run("node worker.ts", undefined, "background");
-    const records = async () =>
-      (await (await fetch(`${terminal.applicationUrl}/records`)).json()) as { status: number }[];
+test("the multi-tenant application exceeds no limit and reorders nothing while leaders are killed", {
+  tags: ["proof"],
+  timeout: 300_000,
+}, async () => {
+  onTestFinished(cleanUpFromHere());
+  const nodes = await threeVoters(undefined, documentedWithoutSearch);
+  const terminal = await openTerminal(multiTenantPage, example("multi-tenant"), nodes.map(({ url }) => url).join());
+  await terminal.run("node api.ts", "The API is ready", "background");
+  for (let worker = 0; worker < 2; worker++) await terminal.run("node worker.ts", undefined, "background");
+  const records = async () =>
+    (await (await fetch(`${terminal.applicationUrl}/records`)).json()) as { status: number }[];
 
-    const customers = "acme=100 globex=30 initech=30 umbrella=30 hooli=30 stark=30";
-    const updates = 250;
-    const submitted = terminal.run(`node submit.ts ${customers}`, "All updates have been processed");
-    const killed = (async () => {
-      // The first leader is killed right after a 429 response, while its pause is being reported or is in force.
-      await until(async () => (await records()).some(({ status }) => status === 429));
-      const first = await leaderOf(nodes);
-      await first.kill();
-      await first.start();
-      await until(async () => (await records()).length >= updates / 3);
-      await (await leaderOf(nodes)).kill();
-      expect((await records()).length, "requests before the last kill").toBeLessThan(updates);
-    })();
-    await Promise.all([submitted, killed]);
+  const customers = "acme=100 globex=30 initech=30 umbrella=30 hooli=30 stark=30";
+  const updates = 250;
+  const submitted = terminal.run(`node submit.ts ${customers}`, "All updates have been processed");
+  const killed = (async () => {
+    // The first leader is killed right after a 429 response, while its pause is being reported or is in force.
+    await until(async () => (await records()).some(({ status }) => status === 429));
+    const first = await leaderOf(nodes);
+    await first.kill();
+    await first.start();
+    await until(async () => (await records()).length >= updates / 3);
+    await (await leaderOf(nodes)).kill();
+    expect((await records()).length, "requests before the last kill").toBeLessThan(updates);
+  })();
+  await Promise.all([submitted, killed]);
 
-    // A lease that expires during an election makes its handler run twice, so the number of repeats can be above 0.
-    await terminal.run("node check.ts", `Updates stored in order: ${updates}\n...`);
-  },
-);
+  // A lease that expires during an election makes its handler run twice, so the number of repeats can be above 0.
+  await terminal.run("node check.ts", `Updates stored in order: ${updates}\n...`);
+});
