@@ -64,7 +64,14 @@ test("the Go SDK has the listed API", async () => {
       if (name.includes("/internal")) continue;
       // The package's description ends at the first heading. After it, only descriptions are indented with spaces.
       const [, ...sections] = (await go("doc", "-all", name)).split(/^(?:CONSTANTS|VARIABLES|FUNCTIONS|TYPES)$/m);
-      listing += `# ${name}\n${withoutComments(sections.join("").replaceAll(/^ {4}.*/gm, ""))}`;
+      let text = sections.join("");
+      // An alias of an internal type shows neither its fields nor its methods, so its declaration takes its place.
+      for (const [alias, type] of text.matchAll(/^type \w+ = core\.(\w+)$/gm)) {
+        const declaration = await go("doc", "-all", "./internal/core", type);
+        // The type's constants and the functions that return it are internal.
+        text = text.replace(alias, declaration.match(/^type .*\{$[^]*?^\}$|^type .*|^func \(.*/gm)!.join("\n"));
+      }
+      listing += `# ${name}\n${withoutComments(text.replaceAll(/^ {4}.*/gm, ""))}`;
     }
   }
   await expect(listing).toMatchFileSnapshot("public-api/go.txt", hint);

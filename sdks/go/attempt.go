@@ -178,7 +178,7 @@ func readable(err error) (safe error) {
 
 func handlerTimeout(limit time.Duration) *Error {
 	message := fmt.Sprintf("the handler did not finish within its time limit of %v", limit)
-	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message, cause: context.DeadlineExceeded}
+	return core.CausedBy(context.DeadlineExceeded, Error{Reason: Timeout, Code: "deadline_exceeded", Message: message})
 }
 
 // timedContext is the context of a handler with a time limit. It reports no deadline, because a deadline would replace the

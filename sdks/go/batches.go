@@ -22,7 +22,7 @@ func (c *Client) batchCallback(ctx context.Context, callback Payload) (*corvov1.
 	}
 	return &corvov1.BatchCallback{
 		CallbackQueue: job.GetQueue(), CallbackPayloadJson: job.GetPayloadJson(), CallbackOptions: options,
-	}, c.checkVersion(ctx)
+	}, c.enqueuer.CheckVersion(ctx)
 }
 
 // Create creates an open batch and returns its ID. Enqueue jobs with [WithBatchID], and then call [Batches.Seal]. When

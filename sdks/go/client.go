@@ -9,6 +9,7 @@ import (
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/enqueue"
+	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -58,7 +59,7 @@ func Connect(options ...ClientOption) (*Client, error) {
 	o.OnlyHTTP1, o.FollowsLeader = o.transport == TransportHTTP1, o.followLeader == "true"
 	conn, err := transport.New(o.Options)
 	if err != nil {
-		return nil, public(err)
+		return nil, err
 	}
 	c := &Client{
 		o: o, conn: conn, rpc: Ptr(transport.Service(conn, newStubs)), waiters: enqueue.NewWaiters(conn), enqueuer: enqueue.NewEnqueuer(conn),
@@ -89,7 +90,7 @@ func (c *Client) with(mode readMode) *Client {
 	other.reads = mode
 	other.forOtherPackages = core.Hide(enqueue.Shared[CallOption]{
 		Client: c.conn, Enqueuer: c.enqueuer, Waiters: c.waiters,
-		Prepare: other.prepare, Public: public, ValidateOnly: mode.validateOnly,
+		Prepare: other.prepare, ValidateOnly: mode.validateOnly,
 	})
 	other.addGroups()
 	return &other
@@ -102,8 +103,7 @@ func call[Request, Response any](
 	if err := c.prepare(any(request).(proto.Message), options); err != nil {
 		return nil, err
 	}
-	response, err := transport.Call(ctx, c.conn, m, request)
-	return response, public(err)
+	return transport.Call(ctx, c.conn, m, request)
 }
 
 // checkedCall sends a request unless one of the call's arguments is invalid.
@@ -111,7 +111,7 @@ func checkedCall[Request, Response any](
 	ctx context.Context, c *Client, check *convert.Check, m transport.Method[Request, Response], request *Request, options ...CallOption,
 ) (*Response, error) {
 	if check.Err != nil {
-		return nil, public(check.Err)
+		return nil, check.Err
 	}
 	return call(ctx, c, m, request, options...)
 }
@@ -123,8 +123,7 @@ func callUntilDone[Request, Response any](
 	if err := c.prepare(any(request).(proto.Message), nil); err != nil {
 		return nil, err
 	}
-	response, err := transport.CallUntilDone(ctx, c.conn, m, request)
-	return response, public(err)
+	return transport.CallUntilDone(ctx, c.conn, m, request)
 }
 
 // prepare sets the fields that all requests of a kind have in common.
@@ -139,7 +138,7 @@ func (c *Client) prepare(request proto.Message, options []CallOption) error {
 	message := request.ProtoReflect()
 	fields := message.Descriptor().Fields()
 	if field := fields.ByName("job_id"); field != nil && message.Has(field) {
-		text, err := jobRefText(message.Get(field).String())
+		text, err := jobs.RefText(message.Get(field).String())
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/enqueue"
 )
 
 // Usage holds the tokens and cost of a model call or another paid operation. Budgets and usage reports are based on it.
@@ -85,7 +86,7 @@ func (c *Client) Commit(ctx context.Context, id string, fence uint64, commit Com
 		return Committed{}, err
 	}
 	if len(jobs) > 0 {
-		messages, err := c.messages(ctx, jobs)
+		messages, err := enqueue.Split(ctx, c.conn, jobs)
 		if err != nil {
 			return Committed{}, err
 		}

@@ -10,35 +10,32 @@ import (
 	"strconv"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/enqueue"
 	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 )
 
-// Enqueued is the result of enqueuing a job.
-type Enqueued struct {
-	// ID is the new job's ID. For a duplicate or a merged request, it is the ID of the existing job.
-	ID string
-	// Scheduled is true if the job waits for a later time before it can run.
-	Scheduled bool
-	// Duplicate is true if another job already has the same unique key or idempotency key, so that no job was created.
-	Duplicate bool
-	// Merged is true if the payload went into the latest job of its sequence, so that no job was created.
-	Merged bool
-}
+// Enqueued is the result of enqueuing a job. It has these fields:
+//
+//   - ID is the new job's ID. For a duplicate or a merged request, it is the ID of the existing job.
+//   - Scheduled is true if the job waits for a later time before it can run.
+//   - Duplicate is true if another job already has the same unique key or idempotency key, so that no job was created.
+//   - Merged is true if the payload went into the latest job of its sequence, so that no job was created.
+type Enqueued = core.Enqueued
 
 // Enqueue enqueues a job, and returns when the server has stored it on disk. Concurrent calls share requests, so you
 // can call it from many goroutines instead of batching jobs yourself.
 //
 // It fails with [InvalidArgument] if an option is invalid, and with [PayloadTooLarge] if the payload exceeds the
-// server's limit. After an error for which [Error.OutcomeUnknown] is true, the job may have been enqueued.
+// server's limit. After an error for which [Error].OutcomeUnknown is true, the job may have been enqueued.
 func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...EnqueueOption) (Enqueued, error) {
 	job := Add(payload, options...)
 	// A frame has one credential, and the server does not validate a frame without executing it.
 	mayShare := c.o.Bearer == nil && !c.reads.validateOnly
 	if mayShare && !job.hasOptions() {
 		if item := enqueue.AppendPlain(nil, payload, c.traceparent(ctx)); item != nil {
-			added, err := c.enqueueShared(ctx, item)
+			added, err := c.enqueuer.Enqueue(ctx, item)
 			if err != nil {
 				err = cmp.Or(wrongRawJSON([]NewJob{job}), err)
 			}
@@ -56,17 +53,17 @@ func (c *Client) Enqueue(ctx context.Context, payload Payload, options ...Enqueu
 			return Enqueued{}, invalid("options", "cannot be encoded: "+err.Error())
 		}
 		if len(item) <= enqueue.PayloadBytesDefault {
-			return c.enqueueShared(ctx, item)
+			return c.enqueuer.Enqueue(ctx, item)
 		}
 	}
-	if _, err := c.messages(ctx, requests); err != nil {
+	if _, err := enqueue.Split(ctx, c.conn, requests); err != nil {
 		return Enqueued{}, err
 	}
 	answer, err := call(ctx, c, c.rpc.worker.Enqueue, requests[0])
 	if err != nil {
 		return Enqueued{}, err
 	}
-	return Enqueued{answer.JobId, answer.Status == "scheduled", answer.UniqueExisting, answer.Status == "merged"}, nil
+	return Enqueued{ID: answer.JobId, Scheduled: answer.Status == "scheduled", Duplicate: answer.UniqueExisting, Merged: answer.Status == "merged"}, nil
 }
 
 // EnqueueMany enqueues a list of jobs atomically, and returns one result for each job. Create the jobs with [Add].
@@ -98,7 +95,7 @@ func (c *Client) enqueueMany(ctx context.Context, jobs []NewJob, options ...Call
 	if err != nil {
 		return nil, err
 	}
-	messages, err := c.messages(ctx, requests)
+	messages, err := enqueue.Split(ctx, c.conn, requests)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +112,7 @@ func (c *Client) EnqueueBatch(
 	if err != nil {
 		return "", nil, err
 	}
-	messages, err := c.messages(ctx, requests)
+	messages, err := enqueue.Split(ctx, c.conn, requests)
 	if err != nil {
 		return "", nil, err
 	}
@@ -171,7 +168,7 @@ func (c *Client) requests(ctx context.Context, jobs []NewJob) ([]*corvov1.Enqueu
 		}
 		requests[i] = request
 	}
-	return requests, c.checkVersion(ctx)
+	return requests, c.enqueuer.CheckVersion(ctx)
 }
 
 // traceparent returns the caller's trace context, or an empty string.
@@ -190,20 +187,6 @@ func inList(err error, jobs, i int) error {
 	return nested(fmt.Sprintf("jobs[%d]", i), err)
 }
 
-func (c *Client) messages(ctx context.Context, jobs []*corvov1.EnqueueRequest) ([][]*corvov1.EnqueueRequest, error) {
-	messages, err := enqueue.Split(ctx, c.conn, jobs)
-	return messages, public(err)
-}
-
-// checkVersion fails with [Unsupported] if the server is too old. Call it before a request that creates jobs.
-func (c *Client) checkVersion(ctx context.Context) error { return public(c.enqueuer.Version.Run(ctx)) }
-
-// enqueueShared enqueues an encoded job in a frame that other callers may share.
-func (c *Client) enqueueShared(ctx context.Context, item []byte) (Enqueued, error) {
-	result, err := c.enqueuer.Enqueue(ctx, item)
-	return enqueued(result.ID, result.Outcome), public(err)
-}
-
 func (c *Client) addAll(ctx context.Context, messages [][]*corvov1.EnqueueRequest, requestID string) ([]Enqueued, error) {
 	var added []Enqueued
 	for i, jobs := range messages {
@@ -215,7 +198,7 @@ func (c *Client) addAll(ctx context.Context, messages [][]*corvov1.EnqueueReques
 		answer, err := call(ctx, c, c.rpc.worker.EnqueueBatch, request)
 		if err != nil {
 			if refused, ok := err.(*Error); ok && i > 0 {
-				err = inWholeList(refused, added)
+				err = inWholeList(*refused, added)
 			}
 			return added, err
 		}
@@ -227,7 +210,7 @@ func (c *Client) addAll(ctx context.Context, messages [][]*corvov1.EnqueueReques
 var jobPlace = regexp.MustCompile(`jobs\[(\d+)\]`)
 
 // inWholeList rewrites the error of one request, so that its job indexes refer to the caller's whole list.
-func inWholeList(e *Error, added []Enqueued) *Error {
+func inWholeList(e Error, added []Enqueued) *Error {
 	shift := func(text string) string {
 		return jobPlace.ReplaceAllStringFunc(text, func(place string) string {
 			at, _ := strconv.Atoi(place[len("jobs[") : len(place)-1])
@@ -235,7 +218,7 @@ func inWholeList(e *Error, added []Enqueued) *Error {
 		})
 	}
 	e.Field, e.Message, e.Enqueued = shift(e.Field), shift(e.Message), added
-	return e
+	return &e
 }
 
 func requestIDOf(options []CallOption) (string, error) {
@@ -264,17 +247,8 @@ func enqueuedIDs(ids []string, outcomes []corvov1.EnqueueOutcome) []Enqueued {
 	for i, id := range ids {
 		added[i].ID = id
 		if i < len(outcomes) {
-			added[i] = enqueued(id, outcomes[i])
+			added[i] = enqueue.Result(id, outcomes[i])
 		}
 	}
 	return added
-}
-
-func enqueued(id string, outcome corvov1.EnqueueOutcome) Enqueued {
-	return Enqueued{
-		ID:        id,
-		Scheduled: outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_SCHEDULED,
-		Duplicate: outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_DUPLICATE,
-		Merged:    outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_MERGED,
-	}
 }

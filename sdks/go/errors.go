@@ -1,23 +1,15 @@
 package corvo
 
-// This file defines [Error] and its reasons, and converts the errors of the internal packages into them.
+// This file defines [Error] and its reasons. The types are declared in internal/core, because every layer returns them.
 
-import (
-	"context"
-	"errors"
-	"time"
-
-	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/transport"
-)
+import "corvo.dev/corvo/internal/core"
 
 // Reason is a stable identifier for the cause of an error. It implements error, so you can test for it with errors.Is:
 //
 //	if errors.Is(err, corvo.StaleFence) { … }
 //
 // The constants cover the common reasons. To test for any other reason of the server, convert its name to a Reason.
-type Reason string
+type Reason = core.Reason
 
 // After an error with one of these reasons, the request may or may not have taken effect.
 const (
@@ -69,99 +61,30 @@ const (
 	JobFailed Reason = "JOB_FAILED" // The job that Client.Call waited for is dead or cancelled.
 )
 
-// Error implements error.
-func (r Reason) Error() string { return "corvo: " + string(r) }
-
 // Error is the error of a failed call. Test for a [Reason] with errors.Is, or read its fields:
 //
 //	var failure *corvo.Error
 //	if errors.As(err, &failure) { log.Print(failure.Field) }
 //
-// Unless [Error.OutcomeUnknown] is true, the request changed nothing.
-type Error struct {
-	// Reason is a stable identifier that your code can test.
-	Reason Reason
-	// Code is the Connect status code, such as "invalid_argument" or "unavailable".
-	Code string
-	// Message describes the error for people.
-	Message string
-	// Field is the invalid field as the request names it, such as "jobs[3].queue". It is empty for other errors.
-	Field string
-	// RetryAfter is how long the server asks you to wait before you retry, or 0 if it did not say.
-	RetryAfter time.Duration
-	// Enqueued lists the jobs that were stored before the failure, if [Client.EnqueueMany] or [Client.EnqueueBatch] split
-	// a long list into several requests.
-	Enqueued []Enqueued
+// It has these fields:
+//
+//   - Reason is a stable identifier that your code can test.
+//   - Code is the Connect status code, such as "invalid_argument" or "unavailable".
+//   - Message describes the error for people.
+//   - Field is the invalid field as the request names it, such as "jobs[3].queue". It is empty for other errors.
+//   - RetryAfter is how long the server asks you to wait before you retry, or 0 if it did not say.
+//   - Enqueued lists the jobs that were stored before the failure, if [Client.EnqueueMany] or [Client.EnqueueBatch] split
+//     a long list into several requests.
+//
+// It has these methods:
+//
+//   - OutcomeUnknown reports whether the request may have taken effect, for example because its response was lost. It is
+//     safe to retry the call if you pass the same [WithRequestID] each time. If it is false, the request changed nothing.
+//   - Retryable reports whether the request changed nothing and may succeed when you try it again later.
+//   - Unwrap returns the cause, for example context.DeadlineExceeded.
+type Error = core.Error
 
-	cause error
-	// afterUnknown is true if the server rejected the last try, but an earlier try may have taken effect.
-	afterUnknown bool
-	// stepAction is what the worker has to do if this error has rejected an update of a job's steps.
-	stepAction corvov1.StepAction
-}
-
-// Error returns the message.
-func (e *Error) Error() string {
-	if e.Message == "" {
-		return e.Reason.Error()
-	}
-	return "corvo: " + e.Message
-}
-
-// Unwrap returns the cause, for example context.DeadlineExceeded.
-func (e *Error) Unwrap() error { return e.cause }
-
-// Is reports whether target is the error's Reason.
-func (e *Error) Is(target error) bool {
-	reason, ok := target.(Reason)
-	return ok && reason == e.Reason
-}
-
-// OutcomeUnknown reports whether the request may have taken effect, for example because its response was lost. It is
-// safe to retry the call if you pass the same [WithRequestID] each time.
-func (e *Error) OutcomeUnknown() bool { return e.internal().OutcomeUnknown() }
-
-// Retryable reports whether the request changed nothing and may succeed when you try it again later.
-func (e *Error) Retryable() bool { return e.internal().Retryable() }
-
-// internal returns the parts of an error that decide whether its request can be retried.
-func (e *Error) internal() *core.Error {
-	return &core.Error{Reason: core.Reason(e.Reason), Code: e.Code, RetryAfter: e.RetryAfter, AfterUnknown: e.afterUnknown}
-}
-
-// public converts an error that an internal package has returned, and passes on any other. No program may see the
-// internal types, because it could not test them.
-func public(err error) error {
-	switch e := err.(type) {
-	case *core.Error:
-		return publicError(e)
-	case core.Reason:
-		return Reason(e)
-	}
-	return err
-}
-
-func publicError(e *core.Error) *Error {
-	var known *Error // says why the worker has cancelled the call's context
-	if (e.Reason == core.Cancelled || e.Reason == core.Timeout) && !e.AfterUnknown && errors.As(e.Cause, &known) {
-		return known
-	}
-	return &Error{
-		Reason: Reason(e.Reason), Code: e.Code, Message: e.Message, Field: e.Field, RetryAfter: e.RetryAfter,
-		cause: e.Cause, afterUnknown: e.AfterUnknown,
-	}
-}
-
-// toError converts what a call returned. If the caller's context has ended, that is the reason.
-func toError(ctx context.Context, err error) *Error {
-	var known *Error
-	if errors.As(err, &known) {
-		return known
-	}
-	return publicError(transport.ToError(ctx, err))
-}
-
-func invalid(field, message string) *Error { return publicError(core.Invalid(field, message)) }
+var invalid = core.Invalid
 
 // nested puts the name of the enclosing value before the field that an error names. Other errors pass through.
 func nested(outer string, err error) error {

@@ -48,7 +48,7 @@ func (c *Client) Subscribe(ctx context.Context, filter EventFilter) iter.Seq2[Ev
 			return yield(decodeEvent(event), nil)
 		})
 		if err != nil {
-			yield(Event{}, public(err))
+			yield(Event{}, err)
 		}
 	}
 }

@@ -74,13 +74,7 @@ func newExecution(d *Delivery, records *stepRecords) *execution {
 	}
 	e.used, e.watchers, e.unawaited = make(map[string]bool), make(map[string][]*stepCall), make(map[string]bool)
 	e.lease, e.endLease = context.WithCancelCause(d.worker.inner.Over)
-	e.writes.InFlightMax, e.writes.Send = 1, func(parts []stepWrites) ([]struct{}, error) {
-		results, err := e.send(parts)
-		if err != nil {
-			return nil, err
-		}
-		return results, nil
-	}
+	e.writes.Send, e.writes.InFlightMax = e.send, 1
 	return e
 }
 

@@ -31,7 +31,7 @@ func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
 			queue = job.Queue
 		}
 		if err := c.waiters.Sleep(ctx, w, queue); err != nil {
-			return nil, public(err)
+			return nil, err
 		}
 	}
 }

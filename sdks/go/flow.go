@@ -87,7 +87,7 @@ func encodeCheckedSequence(sequence Sequence) (*corvov1.Sequence, error) {
 	case sequence.Size != 0:
 		check.Report(invalid("size", "applies only to the mode collect; remove it, or change the mode"))
 	}
-	return message, public(check.Err)
+	return message, check.Err
 }
 
 // Collector is a payload type whose values are collected into lists. You enqueue one item at a time, and the handler from

@@ -96,7 +96,7 @@ func HandleCollected[P Collector](w *Worker, do func(ctx context.Context, job *J
 func HandleQueue[P any](
 	w *Worker, queue string, do func(ctx context.Context, job *Job[P]) error, options ...HandlerOption,
 ) {
-	if err := checkQueue(queue); err != nil {
+	if err := core.CheckQueue(queue); err != nil {
 		panic(err.Error())
 	}
 	w.handle(queue, newHandler(do, options))

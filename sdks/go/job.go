@@ -354,7 +354,7 @@ func (d *Delivery) lossReason() *Error {
 		return leaseLost()
 	}
 	message := "the job has exceeded its time limit of " + d.TimeLimit.String()
-	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message, cause: context.DeadlineExceeded}
+	return core.CausedBy(context.DeadlineExceeded, Error{Reason: Timeout, Code: "deadline_exceeded", Message: message})
 }
 
 func shuttingDown() *Error {

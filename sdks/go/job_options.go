@@ -31,7 +31,7 @@ func WithOptions(options ...EnqueueOption) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		for _, option := range options {
 			if editor, ok := option.(jobs.Editor); ok {
-				option = jobOption(func(job *corvov1.EnqueueRequest) error { return public(editor.EditJob(job)) })
+				option = jobOption(editor.EditJob)
 			}
 			if err := option.applyToJob(job); err != nil {
 				return err
@@ -65,7 +65,7 @@ func LowPriority(level int) Priority { return Priority(strconv.Itoa(level)) }
 func WithPriority(p Priority) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.Priority = string(p)
-		return public(core.CheckPriority(job.Priority))
+		return core.CheckPriority(job.Priority)
 	})
 }
 

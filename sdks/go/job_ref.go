@@ -33,9 +33,3 @@ func (c *Client) idOf(ctx context.Context, job string) (string, error) {
 	}
 	return info.ID, nil
 }
-
-// jobRefText returns an ID or a reference by key in the API's form.
-func jobRefText(job string) (string, error) {
-	text, err := jobs.RefText(job)
-	return text, public(err)
-}

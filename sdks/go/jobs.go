@@ -8,6 +8,7 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/jobs"
 )
 
 // Ended reports whether the job is completed, dead or cancelled.
@@ -26,7 +27,7 @@ const (
 // no result. It fails with [InvalidJSON] if the result does not fit the value's type.
 func (j *JobInfo) ReadResult(result any) error {
 	if err := core.Unmarshal(string(j.Result), result); err != nil {
-		return &Error{Reason: InvalidJSON, Code: "invalid_argument", Message: "result of job " + j.ID + ": " + err.Error(), cause: err}
+		return core.CausedBy(err, Error{Reason: InvalidJSON, Code: "invalid_argument", Message: "result of job " + j.ID + ": " + err.Error()})
 	}
 	return nil
 }
@@ -46,13 +47,13 @@ func (c *Client) Job(ctx context.Context, id string) (*JobInfo, error) {
 // An ID that only looks like a reference by key fails the whole call with [NotFound].
 func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 	const perCall = 20 // Each job can take 768 KiB.
-	var jobs []*JobInfo
+	var found []*JobInfo
 	var damaged []string
 	for len(ids) > 0 {
 		part := make([]string, min(len(ids), perCall))
 		for i := range part {
 			var err error
-			if part[i], err = jobRefText(ids[i]); err != nil {
+			if part[i], err = jobs.RefText(ids[i]); err != nil {
 				return nil, err
 			}
 		}
@@ -63,10 +64,10 @@ func (c *Client) Jobs(ctx context.Context, ids ...string) ([]*JobInfo, error) {
 		}
 		damaged = append(damaged, answer.DamagedJobIds...)
 		for _, job := range answer.Jobs {
-			jobs = append(jobs, Ptr(decodeJobInfo(job)))
+			found = append(found, Ptr(decodeJobInfo(job)))
 		}
 	}
-	return jobs, public(core.DamagedError(damaged))
+	return found, core.DamagedError(damaged)
 }
 
 // Revision holds the changes to a held job. Set at least one field.

@@ -37,7 +37,7 @@ type FetchOptions struct {
 // Finish each job with [Client.Ack], [Client.Fail] or [Client.Release], and renew long leases with [Client.Heartbeat].
 func (c *Client) Fetch(ctx context.Context, o FetchOptions) ([]*Delivery, error) {
 	for _, queue := range o.Queues {
-		if err := checkQueue(queue); err != nil {
+		if err := core.CheckQueue(queue); err != nil {
 			return nil, err
 		}
 	}
@@ -292,10 +292,10 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Heartbeat) (map[
 		update := &corvov1.HeartbeatJobUpdate{Fence: beat.Fence, LeaseDuration: core.Seconds(beat.Lease), Usage: beat.Usage.wire()}
 		var err error
 		if update.ProgressJson, err = core.ObjectText("progress", beat.Progress); err != nil {
-			return nil, public(err)
+			return nil, err
 		}
 		if update.CheckpointJson, err = core.ObjectText("checkpoint", beat.Checkpoint); err != nil {
-			return nil, public(err)
+			return nil, err
 		}
 		request.Jobs[id] = update
 	}

@@ -89,7 +89,7 @@ func (c *Client) Output(ctx context.Context, jobID string, options ...OutputOpti
 			return true
 		})
 		if err != nil {
-			yield(OutputEntry{}, publicError(err))
+			yield(OutputEntry{}, err)
 		}
 	}
 }

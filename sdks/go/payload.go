@@ -54,7 +54,7 @@ func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
 		return nil, invalid("payload", "must not be nil; use corvo.To(queue, nil) to send an empty payload")
 	}
 	queue := j.payload.Queue()
-	err := checkQueue(queue)
+	err := core.CheckQueue(queue)
 	if err != nil {
 		return nil, err
 	}
@@ -76,13 +76,7 @@ func (j NewJob) request() (*corvov1.EnqueueRequest, error) {
 			return nil, err
 		}
 	}
-	return request, public(jobs.Finish(request))
+	return request, jobs.Finish(request)
 }
 
-func checkQueue(queue string) error { return public(core.CheckQueue(queue)) }
-
-// jsonText encodes a value as JSON. It returns an empty string for nil, which the server treats as unset.
-func jsonText(field string, value any) (string, error) {
-	text, err := core.JSONText(field, value)
-	return text, public(err)
-}
+var jsonText = core.JSONText

@@ -29,7 +29,7 @@ func (c *Client) enqueuePlain(ctx context.Context, jobs []NewJob, requestID stri
 	if cap(list) <= listBufferBytesMax {
 		*buffer = list
 	}
-	if err := c.checkVersion(ctx); err != nil {
+	if err := c.enqueuer.CheckVersion(ctx); err != nil {
 		return nil, true, cmp.Or(wrongRawJSON(jobs), err)
 	}
 	request := &corvov1.EnqueueBatchRequest{RequestId: requestID}

@@ -10,6 +10,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/transport"
 )
 
 // declareRetryTime is the wait after a declaration has failed.
@@ -59,7 +60,7 @@ func (w *Worker) declareSchedules() {
 			wasAccepted = true
 			// An empty response, whose body a proxy has lost, must not make this loop spin.
 			core.Pause(w.inner.Stopping, cmp.Or(time.Duration(response.RepeatAfterMs)*time.Millisecond, declareRetryTime))
-		} else if e := toError(w.inner.Stopping, err); !wasAccepted && e.internal().IsFinal() {
+		} else if e := transport.ToError(w.inner.Stopping, err); !wasAccepted && core.IsFinal(e) {
 			w.inner.Abort(e)
 		} else if w.inner.Stopping.Err() == nil {
 			w.emit(WorkerEvent{Type: EventConnectionLost, During: "schedules", Err: e, RetryIn: declareRetryTime})
@@ -69,7 +70,7 @@ func (w *Worker) declareSchedules() {
 }
 
 func (w *Worker) declare() (*corvov1.DeclareSchedulesResponse, error) {
-	if err := w.client.checkVersion(w.inner.Stopping); err != nil {
+	if err := w.client.enqueuer.CheckVersion(w.inner.Stopping); err != nil {
 		return nil, err
 	}
 	request := &corvov1.DeclareSchedulesRequest{Name: *w.o.scheduleSet, Schedules: w.schedules, AllowEmpty: true}

@@ -37,7 +37,7 @@ func (s *Schedules) Put(
 ) (replaced bool, err error) {
 	request, err := scheduleRequest(name, cron, payload, schedule)
 	if err == nil {
-		err = s.c.checkVersion(ctx)
+		err = s.c.enqueuer.CheckVersion(ctx)
 	}
 	if err != nil {
 		return false, err
@@ -65,5 +65,5 @@ func scheduleRequest(name, cron string, payload Payload, schedule Schedule) (*co
 	if schedule.Jitter != 0 {
 		request.Jitter = durationText(schedule.Jitter)
 	}
-	return request, public(check.Err)
+	return request, check.Err
 }

@@ -14,6 +14,7 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/transport"
 )
 
 // Child is a job that [Start] has enqueued. R is the type of its result.
@@ -170,7 +171,7 @@ func newChildren[R any](payloads []Payload, options []EnqueueOption, detached bo
 		job, err := Add(payload, jobOptions...).request()
 		switch {
 		case err != nil:
-			return &children{problem: "has an invalid child: " + toError(context.Background(), err).Message}
+			return &children{problem: "has an invalid child: " + transport.ToError(context.Background(), err).Message}
 		case job.UniqueKey != "" || job.IdempotencyKey != "" || len(job.DependsOn) > 0 || job.Chain != nil || job.BatchId != "":
 			return &children{problem: "enqueues a new job, which cannot have a unique key, an idempotency key, dependencies, a chain or a batch"}
 		}

@@ -326,7 +326,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 		}
 	default:
 		rejection := e.tryWrite(s.named(&corvov1.StepWrite{Run: run}))
-		if rejection != nil && rejection.stepAction == actionFailStep {
+		if rejection != nil && core.StepAction(rejection) == actionFailStep {
 			failure := &corvov1.StepOutcome{
 				Error: string(TooLarge) + ": " + rejection.Message, ErrorReason: string(TooLarge), DurationMs: run.DurationMs, Usage: run.Usage,
 			}
@@ -339,7 +339,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 		case isFinished(e.record(s.Name)):
 			return nil
 		default:
-			return cmp.Or(o, rejectedStep(s.Name, publicError(core.ErrIncomplete)))
+			return cmp.Or(o, rejectedStep(s.Name, core.ErrIncomplete))
 		}
 	}
 	if run.Usage != nil { // Without a report, the server charges the whole reservation when this attempt ends.

@@ -193,7 +193,7 @@ func (w *Worker) sendSuspension(d *Delivery, o *outcome) *Error {
 	e.mu.Unlock()
 	limits, _ := encodeLimitReports(d.limitReports(o)) // Charge has checked them
 	update.Suspend = &corvov1.Suspension{Steps: update.Suspend.Steps, Count: update.Suspend.Count, Limits: limits}
-	if _, err := w.updateSteps(w.inner.Over, update); err != nil && err.stepAction != actionLeaseLost {
+	if _, err := w.updateSteps(w.inner.Over, update); err != nil && core.StepAction(err) != actionLeaseLost {
 		return err // a suspension whose response was lost has already released the lease
 	}
 	return nil

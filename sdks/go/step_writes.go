@@ -30,27 +30,29 @@ type stepWrites struct {
 }
 
 // sendStepUpdates sends the updates of many jobs, and keeps retrying during an outage.
-func (w *Worker) sendStepUpdates(updates []*corvov1.StepUpdate) ([]*corvov1.StepUpdateResult, error) {
+func (w *Worker) sendStepUpdates(updates []*corvov1.StepUpdate) ([]*corvov1.StepUpdateResult, *Error) {
 	response, err := callUntilDone(w.inner.Over, w.client, w.client.rpc.step.WriteSteps, &corvov1.WriteStepsRequest{Updates: updates})
-	return response.GetResults(), err
+	if err != nil {
+		return nil, transport.ToError(w.inner.Over, err)
+	}
+	return response.Results, nil
 }
 
 // updateSteps sends one job's update, and sends it again for as long as that may help.
 func (w *Worker) updateSteps(ctx context.Context, update *corvov1.StepUpdate) (*corvov1.StepUpdateResult, *Error) {
 	bytes := proto.Size(update) + core.BytesPerElement*len(update.Steps)
 	for failures := 0; ; failures++ {
-		result, failure := w.stepUpdates.Do(ctx, update, bytes)
-		var err *Error
+		result, err := w.stepUpdates.Do(ctx, update, bytes)
 		switch {
-		case failure != nil:
-			err = requestRejection(*toError(ctx, failure), update)
+		case err != nil:
+			err = requestRejection(*err, update)
 		case result.Error == nil:
 			return result, nil
 		default:
-			err = publicError(transport.FrameError(result.Error))
-			err.stepAction, err.RetryAfter = result.Action, time.Duration(result.RetryAfterMs)*time.Millisecond
+			err = core.WithStepAction(result.Action, *transport.FrameError(result.Error))
+			err.RetryAfter = time.Duration(result.RetryAfterMs) * time.Millisecond
 		}
-		if err.stepAction != actionResend || w.client.conn.Life.Err() != nil || !w.inner.RetryLater(ctx, "step", err, err.RetryAfter, failures) {
+		if core.StepAction(err) != actionResend || w.client.conn.Life.Err() != nil || !w.inner.RetryLater(ctx, "step", err, failures) {
 			return nil, err
 		}
 	}
@@ -61,17 +63,17 @@ func requestRejection(err Error, update *corvov1.StepUpdate) *Error {
 	hasResult := slices.ContainsFunc(update.Steps, func(write *corvov1.StepWrite) bool { return write.Run.GetResultJson() != "" })
 	switch {
 	case err.Retryable() || err.OutcomeUnknown() || err.Reason == MemoryFull || err.Reason == DiskFull:
-		err.stepAction = actionResend
+		return core.WithStepAction(actionResend, err)
 	case hasResult && (err.Reason == TooLarge || err.Reason == PayloadTooLarge):
-		err.stepAction = actionFailStep
-	case err.internal().RejectsContent():
-		err.stepAction = actionDiscard
+		return core.WithStepAction(actionFailStep, err)
+	case core.RejectsContent(&err):
+		return core.WithStepAction(actionDiscard, err)
 	}
 	return &err
 }
 
 // load brings the cached records up to date before the handler starts.
-func (e *execution) load() (err error) {
+func (e *execution) load() (err *Error) {
 	// An empty update shares its request with other jobs, whereas a read would need one request for each job.
 	if e.cursor() != e.job.stepsCursor {
 		_, err = e.writes.Do(e.lease, stepWrites{}, 0)
@@ -79,7 +81,7 @@ func (e *execution) load() (err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.beginReplay()
-	return public(err)
+	return err
 }
 
 // refresh reads the records after a heartbeat has shown that they have changed, because a wait may be over or the job may
@@ -129,14 +131,14 @@ func (e *execution) tryWrite(writes ...*corvov1.StepWrite) *Error {
 			return len(encoded) + core.BytesPerElement
 		})
 		if invalidText != nil {
-			return &Error{Reason: InvalidArgument, Message: invalidText.Error(), stepAction: actionDiscard}
+			return core.WithStepAction(actionDiscard, Error{Reason: InvalidArgument, Message: invalidText.Error()})
 		}
 		part := stepWrites{writes: writes[:count]}
 		if writes = writes[count:]; part.writes[0].Call != nil {
 			part.further = len(writes)
 		}
 		if _, err := e.writes.Do(e.lease, part, bytes); err != nil {
-			return toError(e.lease, err)
+			return err
 		}
 	}
 	return nil
@@ -148,7 +150,7 @@ func rejectedStep(name string, err *Error) *outcome {
 		return nil
 	}
 	problem := stepProblem(err.Reason, name, "cannot be recorded: "+err.Message)
-	switch err.stepAction {
+	switch core.StepAction(err) {
 	case actionSnooze:
 		return &outcome{kind: outcomeSnooze, delay: err.RetryAfter, reason: problem.Message}
 	case actionDiscard, actionFailStep:
@@ -181,7 +183,7 @@ func (e *execution) send(parts []stepWrites) ([]struct{}, *Error) {
 	if why := result.GetStopReason(); why != "" {
 		return nil, d.stopForBudget(why)
 	}
-	if (err != nil && err.stepAction == actionLeaseLost) || result.GetAction() == actionLeaseLost || isSuspended {
+	if (err != nil && core.StepAction(err) == actionLeaseLost) || result.GetAction() == actionLeaseLost || isSuspended {
 		d.worker.lose(d)
 		err = leaseLost()
 	}
@@ -218,7 +220,7 @@ func (e *execution) listChanges() *Error {
 		return callUntilDone(e.lease, c, c.rpc.step.ListSteps, request)
 	})
 	if err != nil {
-		return toError(e.lease, err)
+		return transport.ToError(e.lease, err)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -95,7 +95,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if hasRun {
 		return errors.New("corvo: a worker can run only once; create a new one with corvo.NewWorker")
 	}
-	return public(w.inner.Run(ctx, w.declareSchedules))
+	return w.inner.Run(ctx, w.declareSchedules)
 }
 
 // Stop begins a graceful shutdown, after which Run returns. It does not wait.
@@ -112,7 +112,7 @@ func (w *Worker) emit(event WorkerEvent) {
 }
 
 func (w *Worker) emitInternal(e worker.Event) {
-	event := WorkerEvent{Type: WorkerEventType(e.Type), Err: public(e.Err), Order: e.Order, During: e.During, RetryIn: e.RetryIn}
+	event := WorkerEvent{Type: WorkerEventType(e.Type), Err: e.Err, Order: e.Order, During: e.During, RetryIn: e.RetryIn}
 	if e.Job != nil {
 		event.Job = e.Job.Attempt.(attempt).Delivery
 	}

@@ -46,11 +46,10 @@ func checkedCall[Request, Response any](
 	request *Request, options ...corvo.CallOption,
 ) (*Response, error) {
 	if check.Err != nil {
-		return nil, c.shared.Public(check.Err)
+		return nil, check.Err
 	}
 	if err := c.shared.Prepare(any(request).(proto.Message), options); err != nil {
 		return nil, err
 	}
-	response, err := transport.Call(ctx, c.shared.Client, method, request)
-	return response, c.shared.Public(err)
+	return transport.Call(ctx, c.shared.Client, method, request)
 }

@@ -22,7 +22,7 @@ func (c *Client) Backup(ctx context.Context, archive io.Writer) error {
 	defer cancel()
 	stream, err := c.rpc.admin.Backup(ctx, connect.NewRequest(&corvov1.BackupRequest{}))
 	if err != nil {
-		return c.shared.Public(transport.ToError(ctx, err))
+		return transport.ToError(ctx, err)
 	}
 	defer stream.Close()
 	defer cancel() // before Close, which would wait for the end of the stream
@@ -32,7 +32,7 @@ func (c *Client) Backup(ctx context.Context, archive io.Writer) error {
 		}
 	}
 	if err := stream.Err(); err != nil {
-		return c.shared.Public(transport.ToError(ctx, err))
+		return transport.ToError(ctx, err)
 	}
 	return nil
 }
@@ -62,7 +62,7 @@ func (c *Client) Restore(ctx context.Context, archive io.Reader, clusterID strin
 	}
 	answer, err := stream.CloseAndReceive()
 	if err != nil {
-		return Restored{}, c.shared.Public(transport.ToError(ctx, err))
+		return Restored{}, transport.ToError(ctx, err)
 	}
 	return decodeRestored(answer.Msg), nil
 }

@@ -33,7 +33,7 @@ func (s *Search) Jobs(ctx context.Context, filter JobFilter) iter.Seq2[FoundJob,
 			}
 		}
 		if err := core.DamagedError(damaged); err != nil {
-			yield(FoundJob{}, s.c.shared.Public(err))
+			yield(FoundJob{}, err)
 		}
 	}
 }
@@ -69,7 +69,7 @@ func (s *Search) Page(ctx context.Context, filter JobFilter, o PageOptions) (Fou
 		err = proto.Unmarshal(conditions, request)
 	}
 	if err != nil {
-		return FoundJobs{}, s.c.shared.Public(core.Invalid("filter", "is not valid: "+err.Error()))
+		return FoundJobs{}, core.Invalid("filter", "is not valid: "+err.Error())
 	}
 	request.Cursor, request.Limit, request.Sort = o.Cursor, check.Limit("limit", o.Limit, 1000), o.Sort
 	request.AllowPartial = o.AllowPartial
@@ -148,7 +148,7 @@ func (s *Search) Bulk(
 	ctx context.Context, action BulkAction, target BulkTarget, options ...corvo.CallOption,
 ) (BulkResult, error) {
 	if target.Jobs == nil {
-		return BulkResult{}, s.c.shared.Public(core.Invalid("jobs", "is required; set it to a JobFilter, JobIDs or a BulkPreview"))
+		return BulkResult{}, core.Invalid("jobs", "is required; set it to a JobFilter, JobIDs or a BulkPreview")
 	}
 	request := &corvov1.BulkRequest{
 		Action: string(action), MoveToQueue: target.MoveTo, Priority: string(target.Priority), Async: target.Background,
@@ -180,7 +180,7 @@ func (s *Search) expectNoJobs(ctx context.Context, request *corvov1.BulkRequest)
 		}
 		count, request.Token, request.Filter = preview.Count, preview.Token, nil
 	} else if request.Token != "" {
-		return s.c.shared.Public(core.Invalid("expected_count", "cannot be 0 with a token; check the Count of the preview instead"))
+		return core.Invalid("expected_count", "cannot be 0 with a token; check the Count of the preview instead")
 	}
 	if count == 0 {
 		return nil

@@ -19,7 +19,7 @@ const (
 // Batcher is ready for use once Send and InFlightMax are set.
 type Batcher[Item, Result any] struct {
 	// Send returns one result for each item.
-	Send        func(items []Item) ([]Result, error)
+	Send        func(items []Item) ([]Result, *Error)
 	InFlightMax int
 
 	mu       sync.Mutex
@@ -32,11 +32,11 @@ type batchedCall[Item, Result any] struct {
 	bytes  int
 	done   chan struct{}
 	result Result
-	err    error
+	err    *Error
 }
 
 // Do sends an item and returns its result. If the context is done first, the item may still be sent.
-func (b *Batcher[Item, Result]) Do(ctx context.Context, item Item, bytes int) (none Result, _ error) {
+func (b *Batcher[Item, Result]) Do(ctx context.Context, item Item, bytes int) (none Result, _ *Error) {
 	if ctx.Err() != nil {
 		return none, ContextError(ctx)
 	}
@@ -80,7 +80,7 @@ func (b *Batcher[Item, Result]) deliver(calls []*batchedCall[Item, Result]) {
 		items[i] = call.item
 	}
 	results, err := b.Send(items)
-	if e, ok := err.(failure); ok && len(calls) > 1 && !e.OutcomeUnknown() {
+	if err != nil && len(calls) > 1 && !err.OutcomeUnknown() {
 		b.deliver(calls[:len(calls)/2])
 		b.deliver(calls[len(calls)/2:])
 		return

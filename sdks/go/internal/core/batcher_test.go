@@ -6,7 +6,7 @@ import (
 )
 
 func TestABadItemFailsNoOtherItemOfItsRequest(t *testing.T) {
-	b := Batcher[int, int]{Send: func(items []int) ([]int, error) {
+	b := Batcher[int, int]{Send: func(items []int) ([]int, *Error) {
 		if slices.Contains(items, 3) {
 			return nil, Invalid("item", "is bad")
 		}

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"strings"
 	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
-// Reason is the internal form of corvo.Reason.
+// Reason is corvo.Reason.
 type Reason string
 
 // The internal packages set or test these reasons. Package corvo explains them.
@@ -38,20 +40,43 @@ const (
 
 func (r Reason) Error() string { return "corvo: " + string(r) }
 
-// Error is the internal form of corvo.Error, which is declared in package corvo so that its documentation shows there.
-// That package converts every error before a program sees it.
+// Error is corvo.Error, whose documentation explains the fields. Programs see every exported field and method, so what only
+// the SDK needs is a function.
 type Error struct {
 	Reason     Reason
 	Code       string
 	Message    string
 	Field      string
 	RetryAfter time.Duration
-	Cause      error
-	// AfterUnknown is true if the server rejected the last try, but an earlier try may have taken effect.
-	AfterUnknown bool
+	Enqueued   []Enqueued
+
+	cause error
+	// afterUnknown is true if the server rejected the last try, but an earlier try may have taken effect.
+	afterUnknown bool
+	stepAction   corvov1.StepAction
 }
 
-func (e *Error) Error() string { return "corvo: " + e.Message }
+// Enqueued is corvo.Enqueued.
+type Enqueued struct {
+	ID        string
+	Scheduled bool
+	Duplicate bool
+	Merged    bool
+}
+
+// Error returns the message.
+func (e *Error) Error() string {
+	if e.Message == "" {
+		return e.Reason.Error()
+	}
+	return "corvo: " + e.Message
+}
+
+// Unwrap returns the cause, for example context.DeadlineExceeded.
+func (e *Error) Unwrap() error { return e.cause }
+
+// Is reports whether target is the error's Reason.
+func (e *Error) Is(target error) bool { return target == e.Reason }
 
 // OutcomeUnknown reports whether the request may have taken effect, for example because its response was lost.
 func (e *Error) OutcomeUnknown() bool {
@@ -59,7 +84,7 @@ func (e *Error) OutcomeUnknown() bool {
 	case Unavailable, Timeout, Cancelled, OutcomeUnknown:
 		return true
 	}
-	return e.AfterUnknown || e.Code == "unknown"
+	return e.afterUnknown || e.Code == "unknown"
 }
 
 // Retryable reports whether the request changed nothing and may succeed when you try it again later.
@@ -75,19 +100,38 @@ func (e *Error) Retryable() bool {
 // outcome. The server checks its load and the credentials before it looks up the request ID, so those rejections say
 // nothing about that try. Neither does a proxy's size limit, nor a reused ID, which that try may have used on a node with
 // other limits.
-func (e *Error) OfCall(wasUnknown bool) *Error {
+func OfCall(e *Error, wasUnknown bool) *Error {
 	leavesDoubt := e.Retryable() || e.Reason == "READ_ONLY" || e.Reason == RequestIDReused ||
 		(e.Reason == TooLarge && e.Code == "resource_exhausted") || e.Code == "unauthenticated" || e.Code == "permission_denied"
 	if !wasUnknown || !leavesDoubt {
 		return e
 	}
-	marked := *e
-	marked.AfterUnknown = true
-	return &marked
+	return AfterUnknown(*e)
+}
+
+// AfterUnknown returns e as the error of a call of which an earlier try may have taken effect.
+func AfterUnknown(e Error) *Error {
+	e.afterUnknown = true
+	return &e
+}
+
+// CausedBy returns e with a cause, which its method Unwrap returns.
+func CausedBy(cause error, e Error) *Error {
+	e.cause = cause
+	return &e
+}
+
+// StepAction is what the worker has to do if this error has rejected an update of a job's steps.
+func StepAction(e *Error) corvov1.StepAction { return e.stepAction }
+
+// WithStepAction returns e with a [StepAction].
+func WithStepAction(action corvov1.StepAction, e Error) *Error {
+	e.stepAction = action
+	return &e
 }
 
 // IsFinal reports whether the server has rejected a worker permanently.
-func (e *Error) IsFinal() bool {
+func IsFinal(e *Error) bool {
 	switch e.Code {
 	case "invalid_argument", "unauthenticated", "permission_denied", "unimplemented":
 		return !e.OutcomeUnknown()
@@ -96,19 +140,13 @@ func (e *Error) IsFinal() bool {
 }
 
 // RejectsContent reports whether a request was rejected for its size or for something in it. Parts of it may be accepted.
-func (e *Error) RejectsContent() bool {
+func RejectsContent(e *Error) bool {
 	return (e.Reason == TooLarge || e.Code == "invalid_argument") && !e.OutcomeUnknown()
-}
-
-// failure is implemented by both [Error] and corvo.Error.
-type failure interface {
-	OutcomeUnknown() bool
-	Retryable() bool
 }
 
 // IsTemporary reports whether a call failed because the server is down or busy.
 func IsTemporary(err error) bool {
-	e, ok := err.(failure)
+	e, ok := err.(*Error)
 	return ok && (e.Retryable() || e.OutcomeUnknown())
 }
 
@@ -138,7 +176,7 @@ func ContextError(ctx context.Context) *Error {
 		return known
 	}
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: "the call timed out", Cause: cause}
+		return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: "the call timed out", cause: cause}
 	}
-	return &Error{Reason: Cancelled, Code: "canceled", Message: "the call was cancelled: " + cause.Error(), Cause: cause}
+	return &Error{Reason: Cancelled, Code: "canceled", Message: "the call was cancelled: " + cause.Error(), cause: cause}
 }

@@ -31,7 +31,7 @@ func JSONText(field string, value any) (string, error) {
 	text, err := JSONBytes(value)
 	if err != nil {
 		refused := Invalid(field, "cannot be encoded as JSON: "+err.Error())
-		refused.Cause = err
+		refused.cause = err
 		return "", refused
 	}
 	return string(text), nil

@@ -14,8 +14,6 @@ type Shared[Option any] struct {
 	Waiters  *Waiters
 	// Prepare applies a call's options and the client's read mode to a request.
 	Prepare func(request proto.Message, options []Option) error
-	// Public converts an error of an internal package to the types of package corvo.
-	Public func(error) error
 	// ValidateOnly is true for a client that makes dry runs.
 	ValidateOnly bool
 }

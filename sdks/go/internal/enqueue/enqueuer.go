@@ -10,6 +10,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -29,8 +30,11 @@ const (
 
 // Enqueuer sends the single jobs of one client.
 type Enqueuer struct {
-	client  *transport.Client
-	Version VersionCheck
+	client *transport.Client
+	// IsServerNew is true once CheckVersion has passed. A failure is not remembered, because an old server may be upgraded.
+	IsServerNew atomic.Bool
+	// lookup is full while a call asks for the server's version, so that a burst of calls shares one request.
+	lookup chan struct{}
 
 	mu sync.Mutex
 	// inFlight counts the frames that are on their first try. A frame that is being retried does not hold up others.
@@ -41,19 +45,13 @@ type Enqueuer struct {
 
 // NewEnqueuer returns the enqueuer of a client.
 func NewEnqueuer(client *transport.Client) *Enqueuer {
-	return &Enqueuer{client: client, Version: VersionCheck{client: client, lookup: make(chan struct{}, 1)}}
-}
-
-// Result is the server's response to one job.
-type Result struct {
-	ID      string
-	Outcome corvov1.EnqueueOutcome
+	return &Enqueuer{client: client, lookup: make(chan struct{}, 1)}
 }
 
 // enqueueCall is the job of one caller, and its result.
 type enqueueCall struct {
 	item  []byte // an encoded LifecycleEnqueueItem
-	added Result
+	added core.Enqueued
 	err   *core.Error
 }
 
@@ -72,11 +70,11 @@ type enqueueGroup struct {
 }
 
 // Enqueue adds one job. It retries errors that say that the job was not added, and send retries unknown outcomes.
-func (e *Enqueuer) Enqueue(ctx context.Context, item []byte) (Result, error) {
+func (e *Enqueuer) Enqueue(ctx context.Context, item []byte) (core.Enqueued, error) {
 	ctx, cancel := e.client.WithTimeLimit(ctx)
 	defer cancel()
-	if err := e.Version.Run(ctx); err != nil {
-		return Result{}, err
+	if err := e.CheckVersion(ctx); err != nil {
+		return core.Enqueued{}, err
 	}
 	for try := 1; ; try++ {
 		added, err := e.submit(ctx, &enqueueCall{item: item})
@@ -84,14 +82,15 @@ func (e *Enqueuer) Enqueue(ctx context.Context, item []byte) (Result, error) {
 			return added, nil
 		}
 		if !err.Retryable() || !e.client.AwaitRetry(ctx, err, try, e.client.Tries) {
-			return Result{}, err
+			own := *err // other callers may have the same error
+			return core.Enqueued{}, &own
 		}
 	}
 }
 
-func (e *Enqueuer) submit(ctx context.Context, call *enqueueCall) (Result, *core.Error) {
+func (e *Enqueuer) submit(ctx context.Context, call *enqueueCall) (core.Enqueued, *core.Error) {
 	if ctx.Err() != nil {
-		return Result{}, core.ContextError(ctx)
+		return core.Enqueued{}, core.ContextError(ctx)
 	}
 	e.mu.Lock()
 	if e.inFlight == 0 {
@@ -112,7 +111,7 @@ func (e *Enqueuer) submit(ctx context.Context, call *enqueueCall) (Result, *core
 	case <-group.done:
 		return call.added, call.err
 	case <-ctx.Done():
-		return Result{}, e.giveUp(ctx, group, call)
+		return core.Enqueued{}, e.giveUp(ctx, group, call)
 	}
 }
 
@@ -242,20 +241,18 @@ func (e *Enqueuer) send(ctx context.Context, calls []*enqueueCall, onFailedTry f
 		onFailedTry(err)
 		mayRetry := err.OutcomeUnknown() || (try > 1 && err.Retryable())
 		if try > 1 { // an earlier try may have added the jobs, so they must not go into another frame
-			unknown := *err
-			unknown.AfterUnknown = true
-			err = &unknown
+			err = core.AfterUnknown(*err)
 		}
 		if mayRetry && e.client.AwaitRetry(ctx, err, try, e.client.Tries) {
 			continue
 		}
-		if half := len(calls) / 2; half > 0 && err.RejectsContent() {
+		if half := len(calls) / 2; half > 0 && core.RejectsContent(err) {
 			e.send(ctx, calls[:half], onFailedTry)
 			e.send(ctx, calls[half:], onFailedTry)
 			return
 		}
 		for _, call := range calls {
-			call.added, call.err = Result{}, err
+			call.added, call.err = core.Enqueued{}, err
 		}
 		return
 	}
@@ -272,10 +269,20 @@ func setResults(calls []*enqueueCall, response *transport.FrameResponse) bool {
 		case isRefused && len(errors) > 0:
 			calls[i].err, errors = transport.FrameError(errors[0]), errors[1:]
 		case !isRefused && len(ids) > 0:
-			calls[i].added, calls[i].err, ids = Result{ids[0], outcome}, nil, ids[1:]
+			calls[i].added, calls[i].err, ids = Result(ids[0], outcome), nil, ids[1:]
 		default:
 			return false
 		}
 	}
 	return true
+}
+
+// Result converts the server's response to one job.
+func Result(id string, outcome corvov1.EnqueueOutcome) core.Enqueued {
+	return core.Enqueued{
+		ID:        id,
+		Scheduled: outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_SCHEDULED,
+		Duplicate: outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_DUPLICATE,
+		Merged:    outcome == corvov1.EnqueueOutcome_ENQUEUE_OUTCOME_MERGED,
+	}
 }

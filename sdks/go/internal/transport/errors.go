@@ -30,9 +30,9 @@ func ToError(ctx context.Context, err error) *core.Error {
 	}
 	var wire *connect.Error
 	if !errors.As(err, &wire) {
-		return &core.Error{Reason: core.Unavailable, Code: "unavailable", Message: rootMessage(err), Cause: err}
+		return core.CausedBy(err, core.Error{Reason: core.Unavailable, Code: "unavailable", Message: rootMessage(err)})
 	}
-	e := &core.Error{Code: wire.Code().String(), Message: wire.Message(), Cause: err}
+	e := core.CausedBy(err, core.Error{Code: wire.Code().String(), Message: wire.Message()})
 	for _, detail := range wire.Details() {
 		if value, err := detail.Value(); err == nil {
 			if said, ok := value.(*corvov1.ErrorDetail); ok {

@@ -85,15 +85,15 @@ func (c *Client) exchangeAt(ctx context.Context, t target, f *Frame) (*FrameResp
 			if e.Reason == core.Unavailable || e.Reason == core.NotLeader {
 				r.streams.forgetFailures()
 			}
-			return nil, e.OfCall(wasUnknown)
+			return nil, core.OfCall(e, wasUnknown)
 		}
 	}
 	switch {
 	case response.Error == string(core.NotLeader):
 		e := &core.Error{Reason: core.NotLeader, Code: "unavailable", Message: "the cluster has no leader at the moment; try again shortly"}
-		return nil, e.OfCall(wasUnknown)
+		return nil, core.OfCall(e, wasUnknown)
 	case response.FrameError != nil:
-		return nil, FrameError(response.FrameError).OfCall(wasUnknown)
+		return nil, core.OfCall(FrameError(response.FrameError), wasUnknown)
 	case response.RequestId != f.RequestId || len(response.Outcomes) != len(f.Acks):
 		return nil, core.ErrIncomplete
 	}
@@ -118,7 +118,7 @@ func (c *Client) callOrMoveToH2C(ctx context.Context, t target, r *route, f *Fra
 		return response, e
 	}
 	if response, e = c.callWithFrame(ctx, t, f, timeout); e != nil {
-		return nil, e.OfCall(true)
+		return nil, core.OfCall(e, true)
 	}
 	return response, nil
 }

@@ -39,7 +39,7 @@ func (c *Client) repeatTries(ctx context.Context, tries int, call func(context.C
 		e := ToError(ctx, err)
 		c.servers.failed(target, e)
 		if !(e.Retryable() || e.OutcomeUnknown() || e.Reason == core.Behind) || !c.AwaitRetry(ctx, e, try, tries) {
-			return e.OfCall(wasUnknown)
+			return core.OfCall(e, wasUnknown)
 		}
 		wasUnknown = wasUnknown || e.OutcomeUnknown()
 	}

@@ -36,7 +36,7 @@ func (w *Worker) watchLeases(ctx context.Context) {
 		f.WorkerId, f.Queues, f.WaitMs, f.WatchLeases = w.o.WorkerID, queues, uint32(core.Milliseconds(w.o.Wait)), proto.Uint64(revision)
 		response, err := w.client.Exchange(ctx, f)
 		switch {
-		case err != nil && !err.IsFinal():
+		case err != nil && !core.IsFinal(err):
 			core.Pause(ctx, w.client.Backoff.Wait(failures))
 			failures++
 		case err != nil || response.LeaseRevision == nil:

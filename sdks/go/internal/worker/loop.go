@@ -201,7 +201,7 @@ func (w *Worker) sendAcks(f *transport.Frame, acks []pendingAck) {
 	if f.FetchCount > 0 {
 		w.take(f, response)
 	}
-	if err != nil && err.RejectsContent() && (len(acks) > 1 || f.FetchCount > 0) {
+	if err != nil && core.RejectsContent(err) && (len(acks) > 1 || f.FetchCount > 0) {
 		for part := range slices.Chunk(acks, (len(acks)+1)/2) {
 			w.sendAcks(w.ackFrame(part), part)
 		}
@@ -215,7 +215,7 @@ func (w *Worker) sendAcks(f *transport.Frame, acks []pendingAck) {
 	switch {
 	case err == nil:
 		w.acknowledged(acks, response)
-	case err.RejectsContent():
+	case core.RejectsContent(err):
 		w.task(func() { acks[0].job.Attempt.FailResult(err.Message, true) })
 	case w.Over.Err() == nil:
 		w.Abort(err)
@@ -247,14 +247,14 @@ func (w *Worker) deliver(ctx context.Context, f *transport.Frame) (*transport.Fr
 		if err == nil {
 			return response, nil
 		}
-		if err.IsFinal() || err.RejectsContent() || w.client.Life.Err() != nil || !w.RetryLater(retrying, during, err, err.RetryAfter, failures) {
+		if core.IsFinal(err) || core.RejectsContent(err) || w.client.Life.Err() != nil || !w.RetryLater(retrying, during, err, failures) {
 			return nil, err
 		}
 	}
 }
 
 // RetryLater reports an error and waits before the next try. It returns false if the context has ended.
-func (w *Worker) RetryLater(ctx context.Context, during string, err error, retryAfter time.Duration, failures int) bool {
+func (w *Worker) RetryLater(ctx context.Context, during string, err *core.Error, failures int) bool {
 	if ctx.Err() != nil {
 		return false
 	}
@@ -262,7 +262,7 @@ func (w *Worker) RetryLater(ctx context.Context, during string, err error, retry
 	if w.Stopping.Err() != nil {
 		longest = stoppingBackoffMax
 	}
-	wait := max(retryAfter, min(longest, w.client.Backoff.Wait(failures)))
+	wait := max(err.RetryAfter, min(longest, w.client.Backoff.Wait(failures)))
 	w.emit(Event{Type: eventConnectionLost, During: during, Err: err, RetryIn: wait})
 	return core.Pause(ctx, wait)
 }

@@ -144,8 +144,7 @@ func (b *outputBuffer) send() {
 		}
 		chunk.Position = position.String()
 		entries, b.sent = entries[count:], b.sent+uint32(count)
-		result, failure := w.outputChunks.Do(w.Over, chunk, bytes)
-		err, _ := failure.(*core.Error) // the transport returns no other errors
+		result, err := w.outputChunks.Do(w.Over, chunk, bytes)
 		if result.GetError() != nil {
 			err = transport.FrameError(result.Error)
 		}
@@ -158,9 +157,12 @@ func (b *outputBuffer) send() {
 }
 
 // sendOutputChunks sends the output of many jobs, and keeps retrying during an outage.
-func (w *Worker) sendOutputChunks(chunks []*corvov1.OutputChunk) ([]*corvov1.OutputChunkResult, error) {
+func (w *Worker) sendOutputChunks(chunks []*corvov1.OutputChunk) ([]*corvov1.OutputChunkResult, *core.Error) {
 	response, err := transport.CallUntilDone(w.Over, w.client, w.client.Output.AppendOutput, &corvov1.AppendOutputRequest{Chunks: chunks})
-	return response.GetResults(), err
+	if err != nil {
+		return nil, transport.ToError(w.Over, err)
+	}
+	return response.Results, nil
 }
 
 // FlushOutput waits until the server has the output so far, or the context is done.

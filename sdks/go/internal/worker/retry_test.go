@@ -21,7 +21,7 @@ func longestRetryWait(lease time.Duration, isStopping bool) (longest time.Durati
 		if isStopping {
 			w.Stop()
 		}
-		w.RetryLater(ctx, "ack", core.ErrIncomplete, 0, 20)
+		w.RetryLater(ctx, "ack", core.ErrIncomplete, 20)
 	}
 	return longest
 }

@@ -198,6 +198,6 @@ func ExpectEqual(t *testing.T, got, want any) {
 
 // SkipVersionCheck makes an enqueue the client's first request.
 func SkipVersionCheck(client *corvo.Client) *corvo.Client {
-	core.Reveal(client).Enqueuer.Version.Passed.Store(true)
+	core.Reveal(client).Enqueuer.IsServerNew.Store(true)
 	return client
 }
