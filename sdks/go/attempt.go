@@ -13,7 +13,6 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/worker"
 )
 
@@ -25,22 +24,32 @@ func (w *Worker) acceptFor(h *handler) worker.Accept {
 	return func(job *corvov1.FetchBatchJob) *worker.Job {
 		d := newDelivery(w.client, job)
 		d.worker, d.handler, d.leased.Attempt = w, h, attempt{d}
-		if h != nil {
-			d.leased.HandlerTimeout = h.timeout
-		}
 		return &d.leased
 	}
 }
 
-func (a attempt) Run(ctx context.Context) error { return a.worker.execute(ctx, a.Delivery) }
-func (a attempt) IsAcknowledged() bool          { return a.isAcknowledged() }
-func (a attempt) Lose()                         { a.worker.lose(a.Delivery) }
+var errGoexit = errors.New("the handler called runtime.Goexit instead of returning")
 
-func (a attempt) Finish(err error) worker.Ending {
-	end := endingOf(a.Delivery, err)
-	a.endContext(end)
-	return a.report(end)
+func (a attempt) Run(ctx context.Context) {
+	w, d, startedAt := a.worker, a.Delivery, time.Now()
+	w.emit(WorkerEvent{Type: EventStarted, Job: d})
+	if d.handler != nil && d.handler.timeout > 0 {
+		defer time.AfterFunc(d.handler.timeout, a.expire).Stop()
+	}
+	if d.TimeLimit > 0 { // the server fails the attempt itself, so the worker reports nothing
+		defer time.AfterFunc(d.TimeLimit-startedAt.Sub(d.leased.FetchedAt), a.Lose).Stop()
+	}
+	err := errGoexit
+	defer func() { // also runs after runtime.Goexit
+		end, took := endingOf(d, err), time.Since(startedAt)
+		d.endContext(end)
+		w.inner.Returned(&d.leased, d.report(end), took, err == errGoexit)
+	}()
+	err = w.execute(ctx, d)
 }
+
+func (a attempt) IsAcknowledged() bool { return a.isAcknowledged() }
+func (a attempt) Lose()                { a.worker.lose(a.Delivery) }
 
 func (a attempt) Renewed(said *corvov1.HeartbeatJobResponse) {
 	result := heartbeatResultOf(said)
@@ -52,7 +61,7 @@ func (a attempt) Renewed(said *corvov1.HeartbeatJobResponse) {
 	}
 }
 
-func (a attempt) Expire() {
+func (a attempt) expire() {
 	reason := handlerTimeout(a.handler.timeout)
 	a.worker.abandon(a.Delivery, reason, reason)
 }
@@ -114,7 +123,7 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	var isCutOff atomic.Bool
 	err := recoverPanic(func() error {
 		do := func(ctx context.Context, d *Delivery) (err error) {
-			err = worker.ErrGoexit // stays if the handler panics
+			err = errGoexit // stays if the handler panics
 			defer func() { isCutOff.Store(d.endedBy(Shutdown) && isPlainError(err)) }()
 			return h.do(ctx, d)
 		}
@@ -333,11 +342,11 @@ func (w *Worker) release(d *Delivery, o *outcome) {
 }
 
 // try runs one attempt for corvotest.Work: as for a fetched job, but the server is not told.
-func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) jobs.Trial {
+func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) worker.Trial {
 	d := w.inner.Adopt(job).Attempt.(attempt).Delivery
 	h := d.handler
 	if h == nil {
-		return jobs.Trial{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
+		return worker.Trial{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
 	}
 	ctx, d.leased.Cancel = context.WithCancelCause(ctx)
 	defer d.leased.Cancel(nil)
@@ -360,7 +369,7 @@ func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) jobs.Trial
 	if o.kind == outcomeSuspend {
 		_ = w.sendSuspension(d, o) // the fake server accepts every suspension
 	}
-	trial := jobs.Trial{Outcome: string(o.kind), Err: err, Delay: o.delay, Limit: o.limit}
+	trial := worker.Trial{Outcome: string(o.kind), Err: err, Delay: o.delay, Limit: o.limit}
 	for _, report := range d.limitReports(o) {
 		if trial.Charges == nil {
 			trial.Charges = make(map[string]int)

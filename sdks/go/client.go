@@ -38,7 +38,16 @@ type Client struct {
 	forOtherPackages
 }
 
-type forOtherPackages = core.Private[enqueue.Shared[CallOption]]
+type forOtherPackages = core.Private[sharedClient]
+
+// sharedClient is what this module's other packages get from core.Reveal.
+type sharedClient struct {
+	*transport.Client
+	Enqueuer     *enqueue.Enqueuer
+	Waiters      *enqueue.Waiters
+	Prepare      func(proto.Message, []CallOption) error
+	ValidateOnly bool
+}
 
 // readMode is what AtLeast and ValidateOnly add to requests.
 type readMode struct {
@@ -88,10 +97,7 @@ func (c *Client) AtLeast(logIndex uint64) *Client {
 func (c *Client) with(mode readMode) *Client {
 	other := *c
 	other.reads = mode
-	other.forOtherPackages = core.Hide(enqueue.Shared[CallOption]{
-		Client: c.conn, Enqueuer: c.enqueuer, Waiters: c.waiters,
-		Prepare: other.prepare, ValidateOnly: mode.validateOnly,
-	})
+	other.forOtherPackages = core.Hide(sharedClient{c.conn, c.enqueuer, c.waiters, other.prepare, mode.validateOnly})
 	other.addGroups()
 	return &other
 }

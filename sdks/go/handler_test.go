@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
 )
@@ -23,7 +24,7 @@ func TestARawPayloadIsWhatUnmarshalMakesOfIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		delivery := &Delivery{RawPayload: convert.RawJSON(text)}
-		err := w.handlers["q"].do(context.Background(), delivery)
+		err := w.inner.Adopt(&corvov1.FetchBatchJob{Queue: "q"}).Attempt.(attempt).handler.do(context.Background(), delivery)
 		clear(delivery.RawPayload) // the handler has a copy
 		if err != nil || !reflect.DeepEqual(got, wanted) {
 			t.Errorf("%q became %q, error %v", text, got, err)

@@ -12,7 +12,6 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/jobs"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
 
@@ -30,9 +29,6 @@ func (set jobOption) applyToJob(job *corvov1.EnqueueRequest) error { return set(
 func WithOptions(options ...EnqueueOption) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		for _, option := range options {
-			if editor, ok := option.(jobs.Editor); ok {
-				option = jobOption(editor.EditJob)
-			}
 			if err := option.applyToJob(job); err != nil {
 				return err
 			}

@@ -35,17 +35,24 @@ func To(queue string, value any) Payload { return core.Addressed{To: queue, Valu
 
 // NewJob is a payload with its options, for calls that take a list of jobs. Create it with [Add].
 type NewJob struct {
+	forAdapters
 	payload Payload
 	options []EnqueueOption
-	forOutbox
 }
 
-type forOutbox = core.Private[func(NewJob) (*corvov1.EnqueueRequest, error)]
+type forAdapters = core.Private[converters]
+
+// converters serve the packages outbox, client and corvotest, which get them from core.Reveal(NewJob{}).
+type converters struct{}
+
+func (converters) Request(job NewJob) (*corvov1.EnqueueRequest, error) { return job.request() }
+func (converters) Option(set jobOption) EnqueueOption                  { return set }
+func (converters) Flow(flow *corvov1.Flow) Flow                        { return decodeFlow(flow) }
 
 // Add prepares a job for [Client.EnqueueMany], [Client.EnqueueBatch] or a [Commit]. It does not send anything. Each job
 // can have its own options, including [WithRequestID].
 func Add(payload Payload, options ...EnqueueOption) NewJob {
-	return NewJob{payload, options, core.Hide(NewJob.request)}
+	return NewJob{payload: payload, options: options}
 }
 
 // request validates the job and converts it to a request.

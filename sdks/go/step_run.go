@@ -13,7 +13,6 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/worker"
 )
 
 // StepOption is an option of [Step].
@@ -240,7 +239,7 @@ func (s *StepRun) awaitFunction(ctx context.Context, do stepFunction) (any, erro
 		defer cancel()
 	}
 	var value any
-	err, returned := worker.ErrGoexit, make(chan struct{})
+	err, returned := errGoexit, make(chan struct{})
 	go func() {
 		defer close(returned)
 		value, err = s.callFunction(ctx, do)

@@ -12,7 +12,6 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
-	"corvo.dev/corvo/internal/worker"
 )
 
 // stepCall is one call of a function such as Step, Sleep or Child.Result.
@@ -103,7 +102,7 @@ func (c *stepCall) start(work func() *outcome) error {
 
 // whileBusy calls work, which may run the application's MarshalJSON methods, and then ends the call's busy time.
 func (c *stepCall) whileBusy(work func() *outcome) {
-	e, o := c.e, &outcome{kind: outcomeFail, cause: worker.ErrGoexit}
+	e, o := c.e, &outcome{kind: outcomeFail, cause: errGoexit}
 	defer func() {
 		e.mu.Lock()
 		defer e.mu.Unlock()

@@ -5,10 +5,7 @@ package corvo
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"sync"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
@@ -23,23 +20,19 @@ type Worker struct {
 	client     *Client
 	o          workerOptions
 	inner      *worker.Worker
+	schedules  []*corvov1.PutScheduleRequest // of all handlers, fixed once Run has begun
 	middleware []func(HandlerFunc) HandlerFunc
 	forCorvotest
 
 	stepCache   stepCache
 	stepUpdates core.Batcher[*corvov1.StepUpdate, *corvov1.StepUpdateResult]
-
-	mu        sync.Mutex
-	handlers  map[string]*handler
-	schedules []*corvov1.PutScheduleRequest // of all handlers, fixed once Run has begun
-	hasRun    bool
 }
 
 type forCorvotest = core.Private[worker.Shared]
 
 // NewWorker returns a worker that uses the client to fetch jobs. It does nothing until you call [Worker.Run].
 func NewWorker(client *Client, options ...WorkerOption) *Worker {
-	w := &Worker{client: client, o: defaultWorkerOptions(), handlers: make(map[string]*handler)}
+	w := &Worker{client: client, o: defaultWorkerOptions()}
 	for _, option := range options {
 		option.applyToWorker(&w.o)
 	}
@@ -60,20 +53,7 @@ func (w *Worker) Use(middleware ...func(next HandlerFunc) HandlerFunc) {
 
 // handle adds the handler for a queue or a pattern.
 func (w *Worker) handle(queue string, h *handler) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.handlers[queue] != nil {
-		panic(fmt.Sprintf("corvo: queue %q already has a handler", queue))
-	}
-	if h.weight > 0 && w.o.Strict {
-		panic(fmt.Sprintf("corvo: queue %q has WithWeight, which WithStrictOrder would ignore; remove one of them", queue))
-	}
-	if len(w.handlers) == 10_000 {
-		panic("corvo: a worker can have at most 10,000 handlers; use HandlePattern for related queues")
-	}
-	w.addSchedules(queue, h, w.hasRun)
-	w.handlers[queue] = h
-	w.inner.AddQueue(queue, h.weight, w.acceptFor(h))
+	w.inner.AddQueue(queue, h.weight, w.acceptFor(h), func(hasRun bool) { w.addSchedules(queue, h, hasRun) })
 }
 
 // Run processes jobs until the context is cancelled, you call Stop, or the process gets SIGTERM or SIGINT. The worker
@@ -85,16 +65,6 @@ func (w *Worker) handle(queue string, h *handler) {
 //
 // You can call Run only once. It leaves no goroutines behind, except for handlers that ignore their cancelled context.
 func (w *Worker) Run(ctx context.Context) error {
-	w.mu.Lock()
-	hasHandlers, hasRun := len(w.handlers) > 0, w.hasRun
-	w.hasRun = hasRun || hasHandlers
-	w.mu.Unlock()
-	if !hasHandlers {
-		return errors.New("corvo: the worker has no handlers; call corvo.Handle before Run")
-	}
-	if hasRun {
-		return errors.New("corvo: a worker can run only once; create a new one with corvo.NewWorker")
-	}
 	return w.inner.Run(ctx, w.declareSchedules)
 }
 

@@ -19,7 +19,6 @@ import (
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/enqueue"
 	"corvo.dev/corvo/internal/transport"
 	"google.golang.org/protobuf/proto"
 )
@@ -28,15 +27,14 @@ import (
 // settings, and fail after it is closed. For dry runs, pass the result of [corvo.Client.ValidateOnly]. To read what
 // another process has just written, pass the result of [corvo.Client.AtLeast].
 func New(client *corvo.Client) *Client {
-	shared := core.Reveal(client)
-	c := &Client{connection: connection{shared, transport.Service(shared.Client, newStubs)}}
+	c := &Client{connection: connection{client, transport.Service(core.Reveal(client).Client, newStubs)}}
 	c.addGroups()
 	return c
 }
 
 // connection holds the private fields of the generated [Client].
 type connection struct {
-	shared enqueue.Shared[corvo.CallOption]
+	client *corvo.Client
 	rpc    stubs
 }
 
@@ -48,8 +46,8 @@ func checkedCall[Request, Response any](
 	if check.Err != nil {
 		return nil, check.Err
 	}
-	if err := c.shared.Prepare(any(request).(proto.Message), options); err != nil {
+	if err := core.Reveal(c.client).Prepare(any(request).(proto.Message), options); err != nil {
 		return nil, err
 	}
-	return transport.Call(ctx, c.shared.Client, method, request)
+	return transport.Call(ctx, core.Reveal(c.client).Client, method, request)
 }

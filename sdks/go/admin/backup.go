@@ -9,6 +9,7 @@ import (
 
 	"connectrpc.com/connect"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
 	"corvo.dev/corvo/internal/transport"
 )
 
@@ -18,7 +19,7 @@ const restorePart = 1 << 20
 // Backup writes one archive of all data, as it was at one moment, while the server works: jobs in every state, queues,
 // schedules, policies, keys and settings. It needs an admin, and is not repeated: after an error what was written is of no use.
 func (c *Client) Backup(ctx context.Context, archive io.Writer) error {
-	ctx, cancel := c.shared.Lasting(ctx)
+	ctx, cancel := core.Reveal(c.client).Lasting(ctx)
 	defer cancel()
 	stream, err := c.rpc.admin.Backup(ctx, connect.NewRequest(&corvov1.BackupRequest{}))
 	if err != nil {
@@ -41,14 +42,14 @@ func (c *Client) Backup(ctx context.Context, archive io.Writer) error {
 // with it. Nothing changes if the archive is damaged or of another cluster than clusterID; "" accepts any. It needs an admin.
 // With [corvo.Client.ValidateOnly], the archive is only examined.
 func (c *Client) Restore(ctx context.Context, archive io.Reader, clusterID string) (Restored, error) {
-	ctx, cancel := c.shared.Lasting(ctx)
+	ctx, cancel := core.Reveal(c.client).Lasting(ctx)
 	defer cancel()
 	stream := c.rpc.admin.Restore(ctx)
 	for {
 		data := make([]byte, restorePart)
 		n, err := io.ReadFull(archive, data)
 		if n > 0 {
-			request := &corvov1.RestoreRequest{Data: data[:n], ClusterId: clusterID, ValidateOnly: c.shared.ValidateOnly}
+			request := &corvov1.RestoreRequest{Data: data[:n], ClusterId: clusterID, ValidateOnly: core.Reveal(c.client).ValidateOnly}
 			if stream.Send(request) != nil { // The response says why sending failed.
 				break
 			}

@@ -85,19 +85,13 @@ func WithAgent(agent Agent) EnqueueOption { return corvo.WithAgent(agent) }
 // WithChain makes the job the first of these steps. onFailure names the queue of the job that is added if a step dies, and
 // onExit that of the end of the chain; "": none.
 func WithChain(steps []ChainStep, onFailure, onExit string) EnqueueOption {
-	return corvo.WithOptions(chain{steps: slices.Clone(steps), onFailure: onFailure, onExit: onExit})
+	steps = slices.Clone(steps)
+	return core.Reveal(corvo.NewJob{}).Option(func(job *corvov1.EnqueueRequest) error { return setChain(job, steps, onFailure, onExit) })
 }
 
-// chain is a jobs.Editor, because package corvo has no option for chains.
-type chain struct {
-	corvo.EnqueueOption
-	steps             []ChainStep
-	onFailure, onExit string
-}
-
-func (c chain) EditJob(job *corvov1.EnqueueRequest) error {
-	if len(c.steps) < 2 || len(c.steps) > 1000 {
-		return core.Invalid("chain.steps", fmt.Sprintf("must have 2 to 1000 steps, not %d", len(c.steps)))
+func setChain(job *corvov1.EnqueueRequest, steps []ChainStep, onFailure, onExit string) error {
+	if len(steps) < 2 || len(steps) > 1000 {
+		return core.Invalid("chain.steps", fmt.Sprintf("must have 2 to 1000 steps, not %d", len(steps)))
 	}
 	check := new(convert.Check)
 	later := func(queue string, payload any) *corvov1.ChainStep {
@@ -109,14 +103,14 @@ func (c chain) EditJob(job *corvov1.EnqueueRequest) error {
 		return &corvov1.ChainStep{Queue: check.Queue(queue), PayloadJson: text, Options: options}
 	}
 	job.Chain = &corvov1.Chain{Steps: []*corvov1.ChainStep{{Queue: job.Queue}}} // the first is the job itself
-	for _, step := range c.steps[1:] {
+	for _, step := range steps[1:] {
 		job.Chain.Steps = append(job.Chain.Steps, later(step.Queue, step.Payload))
 	}
-	if c.onFailure != "" {
-		job.Chain.OnFailure = later(c.onFailure, nil)
+	if onFailure != "" {
+		job.Chain.OnFailure = later(onFailure, nil)
 	}
-	if c.onExit != "" {
-		job.Chain.OnExit = later(c.onExit, nil)
+	if onExit != "" {
+		job.Chain.OnExit = later(onExit, nil)
 	}
 	return check.Err
 }

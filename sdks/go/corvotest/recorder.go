@@ -148,7 +148,8 @@ func (r *recorder) add(request *corvov1.EnqueueRequest, parentID string) string 
 	r.added = append(r.added, Job{
 		ID: id, Queue: request.Queue, Payload: json.RawMessage(payload), Tags: raw(request.TagsJson),
 		UniqueKey: request.UniqueKey, Priority: corvo.Priority(request.Priority), ParentID: parentID,
-		Flow: convert.DecodeIfSet(request.Flow, flowOf), TimeLimit: time.Duration(request.TimeLimitMs) * time.Millisecond,
+		Flow:      convert.DecodeIfSet(request.Flow, core.Reveal(corvo.NewJob{}).Flow),
+		TimeLimit: time.Duration(request.TimeLimitMs) * time.Millisecond,
 	})
 	return id
 }
@@ -281,17 +282,4 @@ func raw(text string) json.RawMessage {
 		return nil
 	}
 	return json.RawMessage(text)
-}
-
-func flowOf(message *corvov1.Flow) corvo.Flow {
-	limit := func(use *corvov1.LimitUse) corvo.LimitUse {
-		return corvo.LimitUse{Name: use.Name, Key: use.Key, Cost: int(use.GetCost())}
-	}
-	sequence := func(s *corvov1.Sequence) corvo.Sequence {
-		return corvo.Sequence{
-			Key: s.Key, Mode: corvo.SequenceMode(convert.EnumWord("SEQUENCE_MODE_", s.Mode)),
-			MaxDelay: time.Duration(s.MaxDelayMs) * time.Millisecond, Size: int(s.Size), HoldOnFailure: s.HoldOnFailure,
-		}
-	}
-	return corvo.Flow{Group: message.Group, Limits: convert.MapList(message.Limits, limit), Sequence: convert.DecodeIfSet(message.Sequence, sequence)}
 }

@@ -16,7 +16,7 @@ import (
 	"connectrpc.com/connect"
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/jobs"
+	"corvo.dev/corvo/internal/worker"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 )
@@ -88,7 +88,7 @@ type stepStore struct {
 	// protected is how many more steps are safe from the cancellation, because they probably undo work after a failure or a timeout.
 	protected int
 	// beforeRollback is how the job would have ended without its rollback. It is nil if there is none.
-	beforeRollback *jobs.Trial
+	beforeRollback *worker.Trial
 }
 
 func newStepStore(script Script, job *corvov1.FetchBatchJob) *stepStore {
@@ -307,7 +307,7 @@ func (s *stepStore) isUndone() bool {
 }
 
 // startRollback returns true if an attempt that nothing retries leaves the job dead or cancelled, with steps to undo.
-func (s *stepStore) startRollback(attempt jobs.Trial) bool {
+func (s *stepStore) startRollback(attempt worker.Trial) bool {
 	if s.beforeRollback != nil || !slices.ContainsFunc(s.records, func(record *corvov1.StepRecord) bool { return record.UndoKey != "" }) {
 		return false
 	}

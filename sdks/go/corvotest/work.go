@@ -15,7 +15,7 @@ import (
 	"corvo.dev/corvo"
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/jobs"
+	"corvo.dev/corvo/internal/worker"
 )
 
 // Done is the result of [Work]: how the attempt finished, and what the handler reported along the way.
@@ -97,7 +97,7 @@ func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script 
 }
 
 // runsAgain prepares the job's next delivery. It returns false if nothing wakes or retries the job.
-func (r *recorder) runsAgain(t testing.TB, attempt jobs.Trial) bool {
+func (r *recorder) runsAgain(t testing.TB, attempt worker.Trial) bool {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -160,7 +160,7 @@ func (r *recorder) begin(id string, script Script) (job *corvov1.FetchBatchJob, 
 	return job, len(r.added)
 }
 
-func (r *recorder) end(t testing.TB, attempt jobs.Trial, before int) Done {
+func (r *recorder) end(t testing.TB, attempt worker.Trial, before int) Done {
 	t.Helper()
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -53,8 +53,7 @@ func AddFunc[Result any](
 // Row returns the values of the columns key and job, so that you can insert them with any library. The key is the job's
 // idempotency key if it has one, and otherwise random. Options and errors are those of [Add].
 func Row(payload corvo.Payload, options ...corvo.EnqueueOption) (key, job string, err error) {
-	added := corvo.Add(payload, options...)
-	request, err := core.Reveal(added)(added)
+	request, err := core.Reveal(corvo.NewJob{}).Request(corvo.Add(payload, options...))
 	if err != nil {
 		return "", "", err
 	}

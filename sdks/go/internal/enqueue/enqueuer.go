@@ -1,3 +1,5 @@
+// Package enqueue has the machinery of a producer. It merges concurrent enqueues, encodes and splits lists of jobs, and
+// waits for jobs to finish.
 package enqueue
 
 // This file merges concurrent calls of Enqueue into frames, in the way a database groups commits.

@@ -32,11 +32,8 @@ func RawObject(payload any) json.RawMessage {
 	return nil
 }
 
-// Payload is corvo.Payload.
-type Payload interface{ Queue() string }
-
 // AppendPlain encodes a job without options. It returns nil if the job is large or invalid.
-func AppendPlain(b []byte, job Payload, traceparent string) []byte {
+func AppendPlain(b []byte, job interface{ Queue() string }, traceparent string) []byte {
 	if job == nil {
 		return nil
 	}

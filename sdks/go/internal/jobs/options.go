@@ -1,3 +1,5 @@
+// Package jobs has what concerns a single job and needs no public type of package corvo: the rules for its options, and
+// references by key.
 package jobs
 
 // This file checks that the options of a job fit together.

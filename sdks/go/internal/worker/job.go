@@ -12,10 +12,7 @@ import (
 
 // Job is a leased job. It is a field of the corvo.Delivery, so that it needs no allocation of its own.
 type Job struct {
-	// An [Accept] function sets these two fields.
-	Attempt        Attempt
-	HandlerTimeout time.Duration
-
+	Attempt   Attempt // is set by an [Accept] function
 	FetchedAt time.Time
 	// Cancel cancels the handler's context. It is nil until the handler starts.
 	Cancel context.CancelCauseFunc
@@ -25,7 +22,6 @@ type Job struct {
 	fence          uint64
 	leaseSeconds   int32
 	usesLimits     bool
-	timeLimit      time.Duration
 	outputPosition string // describes the text and data of earlier executions
 
 	// The worker's mutex guards these fields.
@@ -42,15 +38,13 @@ type Accept func(*corvov1.FetchBatchJob) *Job
 
 // Attempt is a job's handler, together with the rules for its outcomes and steps.
 type Attempt interface {
-	// Run calls the handler, and Finish converts the error that it has returned.
-	Run(ctx context.Context) error
-	Finish(err error) Ending
+	// Run calls the handler, and then [Worker.Returned].
+	Run(ctx context.Context)
 	// IsAcknowledged reports whether the handler has finished the job itself, so that its lease needs no renewal.
 	IsAcknowledged() bool
 	// Renewed receives the server's response to a heartbeat.
 	Renewed(*corvov1.HeartbeatJobResponse)
-	// These three stop the handler: after its time limit, after the loss of its lease, and after the shutdown timeout.
-	Expire()
+	// Lose stops the handler after the loss of its lease, and GiveUp after the shutdown timeout.
 	Lose()
 	GiveUp()
 	// CutOff ends the attempt of a handler that has ignored GiveUp.
@@ -68,6 +62,21 @@ type Ending struct {
 	Report func()
 }
 
+// Trial is the end of an attempt that package corvotest has run.
+type Trial struct {
+	// Outcome is "complete", "fail", "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue", "hold" or "suspend".
+	Outcome string
+	Err     error
+	// Delay is that of "snooze", "retry" and "rate_limited".
+	Delay time.Duration
+	// Limit is the limit that "rate_limited" pauses.
+	Limit string
+	// Charges has the costs that the attempt reports, by limit.
+	Charges map[string]int
+	// Ack is what the server would be told of a complete, continued or held job.
+	Ack *corvov1.AckBatchItem
+}
+
 // Event is the internal form of corvo.WorkerEvent. Type has a value of corvo.WorkerEventType.
 type Event struct {
 	Type, Order, During string
@@ -77,7 +86,6 @@ type Event struct {
 }
 
 const (
-	eventStarted        = "started"
 	eventAcked          = "acked"
 	eventAckRefused     = "ack_refused"
 	eventOutputDropped  = "output_dropped"

@@ -4,7 +4,6 @@ package worker
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -52,49 +51,32 @@ func (w *Worker) runHandlers() {
 		j.state, j.slot = stateRunning, slotTaken
 		w.ensureRunner()
 		w.mu.Unlock()
-		w.work(ctx, j)
+		j.Attempt.Run(ctx)
 		w.mu.Lock()
 	}
 	w.mu.Unlock()
 }
 
-// ErrGoexit is the error of a handler that has not returned.
-var ErrGoexit = errors.New("the handler called runtime.Goexit instead of returning")
-
-// work runs one attempt and frees its slot.
-func (w *Worker) work(ctx context.Context, j *Job) {
-	startedAt := time.Now()
-	w.emit(Event{Type: eventStarted, Job: j})
-	if j.HandlerTimeout > 0 {
-		defer time.AfterFunc(j.HandlerTimeout, j.Attempt.Expire).Stop()
+// Returned frees the slot of a handler. isGoexit says that the handler has ended its goroutine, which another must replace.
+func (w *Worker) Returned(j *Job, end Ending, took time.Duration, isGoexit bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.prefetch.measured(took)
+	if j.slot == slotLost {
+		w.stuck--
+	} else {
+		w.running--
 	}
-	if j.timeLimit > 0 { // the server fails the attempt itself, so the worker reports nothing
-		timer := time.AfterFunc(j.timeLimit-startedAt.Sub(j.FetchedAt), j.Attempt.Lose)
-		defer timer.Stop()
+	j.slot = slotNone
+	if j.state == stateRunning {
+		w.settle(j, end)
 	}
-	err := ErrGoexit
-	defer func() { // also runs after runtime.Goexit
-		end, took := j.Attempt.Finish(err), time.Since(startedAt)
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.prefetch.measured(took)
-		if j.slot == slotLost {
-			w.stuck--
-		} else {
-			w.running--
-		}
-		j.slot = slotNone
-		if j.state == stateRunning {
-			w.settle(j, end)
-		}
-		if err == ErrGoexit {
-			w.ensureRunner()
-		}
-		if !w.isGathering || w.running+len(w.ready) == 0 {
-			w.changed()
-		}
-	}()
-	err = j.Attempt.Run(ctx)
+	if isGoexit {
+		w.ensureRunner()
+	}
+	if !w.isGathering || w.running+len(w.ready) == 0 {
+		w.changed()
+	}
 }
 
 // settle starts to tell the server how an attempt has ended. The caller holds w.mu, and wakes the loop.

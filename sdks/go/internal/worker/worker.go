@@ -13,13 +13,14 @@ package worker
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/transport"
 )
 
@@ -54,6 +55,7 @@ type Worker struct {
 	client       *transport.Client
 	o            Options
 	emit         func(Event)
+	unhandled    Accept
 	health       *health
 	outputChunks core.Batcher[*corvov1.OutputChunk, *corvov1.OutputChunkResult]
 
@@ -68,8 +70,9 @@ type Worker struct {
 	fetched, leasesChanged core.Notifier
 
 	mu       sync.Mutex
-	handlers map[string]Accept // by queue or pattern, and under "" for all other queues
+	handlers map[string]Accept // by queue or pattern
 	queues   queueOrder
+	hasRun   bool
 	isClosed bool   // no more tasks can start
 	failure  error  // is what Run returns
 	order    string // of an operator
@@ -84,13 +87,13 @@ type Worker struct {
 type Shared struct {
 	*Worker
 	// Try runs one attempt as for a fetched job, but does not report it to the server.
-	Try func(context.Context, *corvov1.FetchBatchJob) jobs.Trial
+	Try func(context.Context, *corvov1.FetchBatchJob) Trial
 }
 
 // New returns a worker without queues. The function unhandled accepts a job whose queue has no handler.
 func New(client *transport.Client, o Options, unhandled Accept, emit func(Event)) *Worker {
 	w := &Worker{
-		client: client, o: o, emit: emit, handlers: map[string]Accept{"": unhandled}, held: make(map[string]*Job),
+		client: client, o: o, emit: emit, unhandled: unhandled, handlers: make(map[string]Accept), held: make(map[string]*Job),
 		wake: core.NewNotifier(), drained: core.NewNotifier(), fetched: core.NewNotifier(), leasesChanged: core.NewNotifier(), health: newHealth(),
 		prefetch: newPrefetcher(o), queues: newQueueOrder(o.Strict),
 	}
@@ -106,10 +109,12 @@ func (w *Worker) newJob(job *corvov1.FetchBatchJob, now time.Time) *Job {
 	if accept == nil {
 		accept = w.handlers[w.queues.patternFor(job.Queue)]
 	}
+	if accept == nil {
+		accept = w.unhandled
+	}
 	j := accept(job)
 	j.worker, j.FetchedAt, j.id, j.fence, j.leaseSeconds = w, now, job.JobId, job.Fence, job.LeaseDuration
-	j.timeLimit, j.usesLimits = time.Duration(job.TimeLimitMs)*time.Millisecond, len(job.Flow.GetLimits()) > 0
-	j.outputPosition = job.OutputPosition
+	j.usesLimits, j.outputPosition = len(job.Flow.GetLimits()) > 0, job.OutputPosition
 	return j
 }
 
@@ -120,10 +125,21 @@ func (w *Worker) Adopt(job *corvov1.FetchBatchJob) *Job {
 	return w.newJob(job, time.Now())
 }
 
-// AddQueue adds a queue or a pattern. A weight of 0 means that its handler has set none.
-func (w *Worker) AddQueue(name string, weight int, accept Accept) {
+// AddQueue adds a queue or a pattern. A weight of 0 means that its handler has set none. It calls prepare first, while
+// Run cannot begin.
+func (w *Worker) AddQueue(name string, weight int, accept Accept, prepare func(hasRun bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.handlers[name] != nil {
+		panic(fmt.Sprintf("corvo: queue %q already has a handler", name))
+	}
+	if weight > 0 && w.o.Strict {
+		panic(fmt.Sprintf("corvo: queue %q has WithWeight, which WithStrictOrder would ignore; remove one of them", name))
+	}
+	if len(w.handlers) == 10_000 {
+		panic("corvo: a worker can have at most 10,000 handlers; use HandlePattern for related queues")
+	}
+	prepare(w.hasRun)
 	w.handlers[name] = accept
 	w.queues.add(name, weight)
 	// A long poll in flight does not know the new queue, so the next one must not wait for it. Cancelling it could lose a
@@ -135,6 +151,16 @@ func (w *Worker) AddQueue(name string, weight int, accept Accept) {
 // Run processes jobs until the worker has shut down, and returns the error given to Abort. It runs beside in a goroutine,
 // which must return when Stopping ends.
 func (w *Worker) Run(ctx context.Context, beside func()) error {
+	w.mu.Lock()
+	hasHandlers, hasRun := len(w.handlers) > 0, w.hasRun
+	w.hasRun = hasRun || hasHandlers
+	w.mu.Unlock()
+	if !hasHandlers {
+		return errors.New("corvo: the worker has no handlers; call corvo.Handle before Run")
+	}
+	if hasRun {
+		return errors.New("corvo: a worker can run only once; create a new one with corvo.NewWorker")
+	}
 	w.values = context.WithoutCancel(ctx)
 	over, end := context.WithCancel(w.values)
 	defer end()
