@@ -23,7 +23,7 @@ func (s *oldServer) GetServerInfo(
 	context.Context, *rpc.Request[corvov1.GetServerInfoRequest],
 ) (*rpc.Response[corvov1.GetServerInfoResponse], error) {
 	s.lookups.Add(1)
-	info := new(corvov1.GetServerInfoResponse)
+	info := &corvov1.GetServerInfoResponse{ServerVersion: "0.3.0"}
 	if s.isUpgraded.Load() {
 		info.Features = []string{"flow"}
 	}
@@ -70,4 +70,29 @@ func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
 	}
 	calls.Wait()
 	ExpectEqual(t, server.lookups.Load(), int64(1))
+}
+
+// cutOffServer is behind a proxy that loses the body of its first response to GetServerInfo.
+type cutOffServer struct {
+	FakeServer
+	wasAsked atomic.Bool
+}
+
+func (s *cutOffServer) GetServerInfo(
+	ctx context.Context, request *rpc.Request[corvov1.GetServerInfoRequest],
+) (*rpc.Response[corvov1.GetServerInfoResponse], error) {
+	if s.wasAsked.Swap(true) {
+		return s.FakeServer.GetServerInfo(ctx, request)
+	}
+	return rpc.NewResponse(new(corvov1.GetServerInfoResponse)), nil
+}
+
+func TestAnEmptyResponseIsNotTakenForAnOldServer(t *testing.T) {
+	enqueue := func(tries int) error {
+		server := &cutOffServer{FakeServer: FakeServer{Answer: AddedByPayload}}
+		_, err := ConnectToHandler(t, server.Serve(server), corvo.WithTries(tries)).Enqueue(Within(t), corvo.To("q", 1))
+		return err
+	}
+	ExpectReason(t, enqueue(1), corvo.Unavailable)
+	Must(t, enqueue(2))
 }

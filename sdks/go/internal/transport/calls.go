@@ -39,7 +39,7 @@ func (c *Client) send(ctx context.Context, request any, try func(context.Context
 		if err != nil {
 			return err
 		}
-		if lacksJobs(request, got.Any()) {
+		if isCutOff(request, got.Any()) {
 			return connect.NewError(connect.CodeUnavailable, errors.New("the server's response is empty; a proxy may have cut it off"))
 		}
 		c.servers.followInBackground(c.Life, t, got.Header().Get(leaderHeader))
@@ -49,14 +49,17 @@ func (c *Client) send(ctx context.Context, request any, try func(context.Context
 	return answer, err
 }
 
-// lacksJobs reports whether an enqueue response has no job IDs. An empty body is a valid message, so a response that a
-// proxy has cut off would otherwise pass for a success.
-func lacksJobs(request, response any) bool {
+// isCutOff reports whether a response lacks what every server sends. An empty body is a valid message, so a response that
+// a proxy has cut off would otherwise pass for a success, or for that of an old server.
+func isCutOff(request, response any) bool {
 	switch r := request.(type) {
 	case *corvov1.EnqueueRequest:
 		return !r.ValidateOnly && response.(*corvov1.EnqueueResponse).JobId == ""
 	case *corvov1.EnqueueBatchRequest:
 		return !r.ValidateOnly && len(response.(*corvov1.EnqueueBatchResponse).JobIds) == 0
+	case *corvov1.GetServerInfoRequest:
+		info := response.(*corvov1.GetServerInfoResponse)
+		return info.ServerVersion == "" && len(info.Features) == 0
 	}
 	return false
 }

@@ -28,7 +28,7 @@ func (n namedNode) GetServerInfo(
 	if n.cutOff {
 		<-ctx.Done()
 	}
-	return rpc.NewResponse(&corvov1.GetServerInfoResponse{}), ctx.Err()
+	return rpc.NewResponse(&corvov1.GetServerInfoResponse{Features: []string{"flow"}}), ctx.Err()
 }
 
 func (n namedNode) start(t *testing.T) string {
