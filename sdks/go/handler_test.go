@@ -13,7 +13,7 @@ import (
 
 func TestARawPayloadIsWhatUnmarshalMakesOfIt(t *testing.T) {
 	var got json.RawMessage
-	w := NewWorker(new(Client))
+	w := NewWorker(nil) // a program may register its handlers without a client, for example in a test
 	HandleQueue(w, "q", func(_ context.Context, job *Job[json.RawMessage]) error {
 		got = job.Payload
 		return nil

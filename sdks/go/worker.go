@@ -4,6 +4,7 @@ package corvo
 // handlers.
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
@@ -36,7 +37,7 @@ func NewWorker(client *Client, options ...WorkerOption) *Worker {
 	for _, option := range options {
 		option.applyToWorker(&w.o)
 	}
-	w.inner = worker.New(client.conn, w.o.Options, w.acceptFor(nil), w.emitInternal)
+	w.inner = worker.New(cmp.Or(client, new(Client)).conn, w.o.Options, w.acceptFor(nil), w.emitInternal) // only Run needs a client
 	w.forCorvotest = core.Hide(worker.Shared{Worker: w.inner, Try: w.try})
 	w.stepUpdates.Send, w.stepUpdates.InFlightMax = w.sendStepUpdates, 2
 	return w
