@@ -41,9 +41,9 @@ func (a attempt) Run(ctx context.Context) {
 	}
 	err := errGoexit
 	defer func() { // also runs after runtime.Goexit
-		end, took := endingOf(d, err), time.Since(startedAt)
-		d.endContext(end)
-		w.inner.Returned(&d.leased, d.report(end), took, err == errGoexit)
+		ack, o := endingOf(d, err)
+		d.endContext(o)
+		w.inner.Returned(&d.leased, d.report(ack, o), time.Since(startedAt), err == errGoexit)
 	}()
 	err = w.execute(ctx, d)
 }
@@ -202,32 +202,26 @@ func (c timedContext) Err() error {
 	return err
 }
 
-// ending is what the worker must report about an attempt. Both fields are nil if a commit has already finished the job.
-type ending struct {
-	ack *corvov1.AckBatchItem // for a completed job or a finished iteration
-	// outcome is a failure, a release or a cancellation.
-	outcome *outcome
-}
-
-// endingOf converts what a handler has returned. It may run the program's MarshalJSON methods.
-func endingOf(d *Delivery, err error) ending {
+// endingOf converts what a handler has returned to an acknowledgement, or else to a failure, a release or a cancellation.
+// Both are nil if a commit has already finished the job. It may run the program's MarshalJSON methods.
+func endingOf(d *Delivery, err error) (*corvov1.AckBatchItem, *outcome) {
 	if d.isAcknowledged() {
-		return ending{}
+		return nil, nil
 	}
 	o := d.checkedOutcome(err)
 	switch o.kind {
 	case outcomeComplete, outcomeContinue, outcomeHold:
 		ack, err := ackOf(d, o)
 		if err != nil { // another attempt would repeat the handler's work and fail in the same way
-			return ending{outcome: &outcome{kind: outcomeDiscard, cause: err}}
+			return nil, &outcome{kind: outcomeDiscard, cause: err}
 		}
-		return ending{ack: ack}
+		return ack, nil
 	case outcomeFail:
 		if d.endedBy(Shutdown) { // the worker's shutdown is not the job's failure
 			o = d.shutdownOutcome()
 		}
 	}
-	return ending{outcome: o}
+	return nil, o
 }
 
 // shutdownOutcome releases a job whose handler the shutdown has cut off. A job with a single attempt becomes dead instead
@@ -242,12 +236,12 @@ func (d *Delivery) shutdownOutcome() *outcome {
 }
 
 // report returns how the worker tells the server of an ending.
-func (d *Delivery) report(end ending) worker.Ending {
-	if end.ack != nil {
-		return worker.Ending{Ack: end.ack}
+func (d *Delivery) report(ack *corvov1.AckBatchItem, o *outcome) worker.Ending {
+	if ack != nil {
+		return worker.Ending{Ack: ack}
 	}
 	return worker.Ending{Report: func() {
-		switch w, o := d.worker, end.outcome; {
+		switch w := d.worker; {
 		case o == nil:
 			w.inner.Forget(&d.leased)
 			w.emit(WorkerEvent{Type: EventAcked, Job: d})

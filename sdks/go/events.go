@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
-	"corvo.dev/corvo/internal/enqueue"
 )
 
 // EventFilter selects events. An empty list does not restrict the selection.
@@ -43,7 +42,7 @@ func (c *Client) Subscribe(ctx context.Context, filter EventFilter) iter.Seq2[Ev
 		request := &corvov1.SubscribeRequest{
 			Queues: filter.Queues, JobIds: filter.JobIDs, Types: filter.Types, LastEventId: filter.After, FromNow: filter.FromNow,
 		}
-		err := enqueue.Subscribe(ctx, c.conn, request, func(event *corvov1.SubscribeEvent) bool {
+		err := c.conn.Subscribe(ctx, request, func(event *corvov1.SubscribeEvent) bool {
 			filter.After = event.Seq
 			return yield(decodeEvent(event), nil)
 		})

@@ -44,8 +44,8 @@ func TestOnlyTheHandlerChoosesAnOutcomeAfterAShutdown(t *testing.T) {
 				do:      func(context.Context, *Delivery) error { return returned },
 				onError: Discard,
 			}}
-			if got := endingOf(d, w.callHandler(t.Context(), d)).outcome.kind; got != wanted {
-				t.Errorf("%v became %s instead of %s (middleware: %t)", returned, got, wanted, hasMiddleware)
+			if _, got := endingOf(d, w.callHandler(t.Context(), d)); got.kind != wanted {
+				t.Errorf("%v became %s instead of %s (middleware: %t)", returned, got.kind, wanted, hasMiddleware)
 			}
 		}
 	}

@@ -211,8 +211,8 @@ func (w *Worker) suspend(d *Delivery, o *outcome) {
 
 // endContext cancels the context of a handler that has returned. After a suspension, a goroutine that the handler has left
 // behind first gets the time to reach its step, because the job may be waiting for just that step.
-func (d *Delivery) endContext(end ending) {
-	if cancel := d.leased.Cancel; end.outcome != nil && end.outcome.kind == outcomeSuspend {
+func (d *Delivery) endContext(o *outcome) {
+	if cancel := d.leased.Cancel; o != nil && o.kind == outcomeSuspend {
 		time.AfterFunc(branchTimeMax, func() { cancel(nil) })
 	} else {
 		cancel(nil)

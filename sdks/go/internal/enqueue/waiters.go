@@ -155,7 +155,7 @@ func (ws *Waiters) follow(ctx context.Context) error {
 	ws.setLive(ctx, true)
 	foreign, since := 0, time.Now()
 	request := &corvov1.SubscribeRequest{Types: endEvents, LastEventId: page.LastSeq}
-	return Subscribe(ctx, ws.client, request, func(event *corvov1.SubscribeEvent) bool {
+	return ws.client.Subscribe(ctx, request, func(event *corvov1.SubscribeEvent) bool {
 		woke, jobs := ws.wakeFor(event)
 		if woke {
 			return true

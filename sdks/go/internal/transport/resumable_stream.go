@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
 )
 
@@ -23,8 +24,8 @@ type ResumableStream[Request, Response any] struct {
 	Open   func(context.Context, *connect.Request[Request]) (*connect.ServerStreamForClient[Response], error)
 	// Request opens each connection. The reader advances it past what it has read.
 	Request *Request
-	// IsEndless makes the client reconnect even if the server closes the stream without an error.
-	IsEndless bool
+	// isEndless makes the client reconnect even if the server closes the stream without an error.
+	isEndless bool
 	// Tries is how many connections in a row may fail, or 0 for no limit.
 	Tries int
 }
@@ -79,8 +80,26 @@ func (s ResumableStream[Request, Response]) readOnce(ctx context.Context, t targ
 	if err := stream.Err(); err != nil {
 		return ToError(ctx, err)
 	}
-	if s.IsEndless {
+	if s.isEndless {
 		return &core.Error{Reason: core.Unavailable, Code: "unavailable", Message: "the server closed the stream"}
+	}
+	return nil
+}
+
+// Subscribe passes on each event. It returns nil when each returns false or the context is done.
+func (c *Client) Subscribe(ctx context.Context, request *corvov1.SubscribeRequest, each func(*corvov1.SubscribeEvent) bool) error {
+	stream := ResumableStream[corvov1.SubscribeRequest, corvov1.SubscribeEvent]{
+		Client: c, Open: c.Worker.Subscribe, Request: request, isEndless: true,
+	}
+	err := stream.Read(ctx, func(event *corvov1.SubscribeEvent) bool {
+		if event.Seq == 0 { // a keep-alive message
+			return true
+		}
+		request.LastEventId = event.Seq
+		return each(event)
+	})
+	if err != nil && ctx.Err() == nil {
+		return err
 	}
 	return nil
 }
