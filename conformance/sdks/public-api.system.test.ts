@@ -69,7 +69,7 @@ test("the Go SDK has the listed API", async () => {
       for (const [alias, type] of text.matchAll(/^type \w+ = core\.(\w+)$/gm)) {
         const declaration = await go("doc", "-all", "./internal/core", type);
         // The type's constants and the functions that return it are internal.
-        text = text.replace(alias, declaration.match(/^type .*\{$[^]*?^\}$|^type .*|^func \(.*/gm)!.join("\n"));
+        text = text.replace(alias, declaration.match(/^type .*\{$[\s\S]*?^\}$|^type .*|^func \(.*/gm)!.join("\n"));
       }
       listing += `# ${name}\n${withoutComments(text.replaceAll(/^ {4}.*/gm, ""))}`;
     }
