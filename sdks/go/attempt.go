@@ -13,7 +13,6 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/jobs"
 	"corvo.dev/corvo/internal/worker"
 )
 
@@ -25,22 +24,32 @@ func (w *Worker) acceptFor(h *handler) worker.Accept {
 	return func(job *corvov1.FetchBatchJob) *worker.Job {
 		d := newDelivery(w.client, job)
 		d.worker, d.handler, d.leased.Attempt = w, h, attempt{d}
-		if h != nil {
-			d.leased.HandlerTimeout = h.timeout
-		}
 		return &d.leased
 	}
 }
 
-func (a attempt) Run(ctx context.Context) error { return a.worker.execute(ctx, a.Delivery) }
-func (a attempt) IsAcknowledged() bool          { return a.isAcknowledged() }
-func (a attempt) Lose()                         { a.worker.lose(a.Delivery) }
+var errGoexit = errors.New("the handler called runtime.Goexit instead of returning")
 
-func (a attempt) Finish(err error) worker.Ending {
-	end := endingOf(a.Delivery, err)
-	a.endContext(end)
-	return a.report(end)
+func (a attempt) Run(ctx context.Context) {
+	w, d, startedAt := a.worker, a.Delivery, time.Now()
+	w.emit(WorkerEvent{Type: EventStarted, Job: d})
+	if d.handler != nil && d.handler.timeout > 0 {
+		defer time.AfterFunc(d.handler.timeout, a.expire).Stop()
+	}
+	if d.TimeLimit > 0 { // the server fails the attempt itself, so the worker reports nothing
+		defer time.AfterFunc(d.TimeLimit-startedAt.Sub(d.leased.FetchedAt), a.Lose).Stop()
+	}
+	err := errGoexit
+	defer func() { // also runs after runtime.Goexit
+		ack, o := endingOf(d, err)
+		d.endContext(o)
+		w.inner.Returned(&d.leased, d.report(ack, o), time.Since(startedAt), err == errGoexit)
+	}()
+	err = w.execute(ctx, d)
 }
+
+func (a attempt) IsAcknowledged() bool { return a.isAcknowledged() }
+func (a attempt) Lose()                { a.worker.lose(a.Delivery) }
 
 func (a attempt) Renewed(said *corvov1.HeartbeatJobResponse) {
 	result := heartbeatResultOf(said)
@@ -52,7 +61,7 @@ func (a attempt) Renewed(said *corvov1.HeartbeatJobResponse) {
 	}
 }
 
-func (a attempt) Expire() {
+func (a attempt) expire() {
 	reason := handlerTimeout(a.handler.timeout)
 	a.worker.abandon(a.Delivery, reason, reason)
 }
@@ -114,7 +123,7 @@ func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
 	var isCutOff atomic.Bool
 	err := recoverPanic(func() error {
 		do := func(ctx context.Context, d *Delivery) (err error) {
-			err = worker.ErrGoexit // stays if the handler panics
+			err = errGoexit // stays if the handler panics
 			defer func() { isCutOff.Store(d.endedBy(Shutdown) && isPlainError(err)) }()
 			return h.do(ctx, d)
 		}
@@ -178,7 +187,7 @@ func readable(err error) (safe error) {
 
 func handlerTimeout(limit time.Duration) *Error {
 	message := fmt.Sprintf("the handler did not finish within its time limit of %v", limit)
-	return &Error{Reason: Timeout, Code: "deadline_exceeded", Message: message, cause: context.DeadlineExceeded}
+	return core.CausedBy(context.DeadlineExceeded, Error{Reason: Timeout, Code: "deadline_exceeded", Message: message})
 }
 
 // timedContext is the context of a handler with a time limit. It reports no deadline, because a deadline would replace the
@@ -193,32 +202,26 @@ func (c timedContext) Err() error {
 	return err
 }
 
-// ending is what the worker must report about an attempt. Both fields are nil if a commit has already finished the job.
-type ending struct {
-	ack *corvov1.AckBatchItem // for a completed job or a finished iteration
-	// outcome is a failure, a release or a cancellation.
-	outcome *outcome
-}
-
-// endingOf converts what a handler has returned. It may run the program's MarshalJSON methods.
-func endingOf(d *Delivery, err error) ending {
+// endingOf converts what a handler has returned to an acknowledgement, or else to a failure, a release or a cancellation.
+// Both are nil if a commit has already finished the job. It may run the program's MarshalJSON methods.
+func endingOf(d *Delivery, err error) (*corvov1.AckBatchItem, *outcome) {
 	if d.isAcknowledged() {
-		return ending{}
+		return nil, nil
 	}
 	o := d.checkedOutcome(err)
 	switch o.kind {
 	case outcomeComplete, outcomeContinue, outcomeHold:
 		ack, err := ackOf(d, o)
 		if err != nil { // another attempt would repeat the handler's work and fail in the same way
-			return ending{outcome: &outcome{kind: outcomeDiscard, cause: err}}
+			return nil, &outcome{kind: outcomeDiscard, cause: err}
 		}
-		return ending{ack: ack}
+		return ack, nil
 	case outcomeFail:
 		if d.endedBy(Shutdown) { // the worker's shutdown is not the job's failure
 			o = d.shutdownOutcome()
 		}
 	}
-	return ending{outcome: o}
+	return nil, o
 }
 
 // shutdownOutcome releases a job whose handler the shutdown has cut off. A job with a single attempt becomes dead instead
@@ -233,12 +236,12 @@ func (d *Delivery) shutdownOutcome() *outcome {
 }
 
 // report returns how the worker tells the server of an ending.
-func (d *Delivery) report(end ending) worker.Ending {
-	if end.ack != nil {
-		return worker.Ending{Ack: end.ack}
+func (d *Delivery) report(ack *corvov1.AckBatchItem, o *outcome) worker.Ending {
+	if ack != nil {
+		return worker.Ending{Ack: ack}
 	}
 	return worker.Ending{Report: func() {
-		switch w, o := d.worker, end.outcome; {
+		switch w := d.worker; {
 		case o == nil:
 			w.inner.Forget(&d.leased)
 			w.emit(WorkerEvent{Type: EventAcked, Job: d})
@@ -333,11 +336,11 @@ func (w *Worker) release(d *Delivery, o *outcome) {
 }
 
 // try runs one attempt for corvotest.Work: as for a fetched job, but the server is not told.
-func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) jobs.Trial {
+func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) worker.Trial {
 	d := w.inner.Adopt(job).Attempt.(attempt).Delivery
 	h := d.handler
 	if h == nil {
-		return jobs.Trial{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
+		return worker.Trial{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
 	}
 	ctx, d.leased.Cancel = context.WithCancelCause(ctx)
 	defer d.leased.Cancel(nil)
@@ -360,7 +363,7 @@ func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) jobs.Trial
 	if o.kind == outcomeSuspend {
 		_ = w.sendSuspension(d, o) // the fake server accepts every suspension
 	}
-	trial := jobs.Trial{Outcome: string(o.kind), Err: err, Delay: o.delay, Limit: o.limit}
+	trial := worker.Trial{Outcome: string(o.kind), Err: err, Delay: o.delay, Limit: o.limit}
 	for _, report := range d.limitReports(o) {
 		if trial.Charges == nil {
 			trial.Charges = make(map[string]int)

@@ -6,13 +6,14 @@ import (
 	"reflect"
 	"testing"
 
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
 )
 
 func TestARawPayloadIsWhatUnmarshalMakesOfIt(t *testing.T) {
 	var got json.RawMessage
-	w := NewWorker(new(Client))
+	w := NewWorker(nil) // a program may register its handlers without a client, for example in a test
 	HandleQueue(w, "q", func(_ context.Context, job *Job[json.RawMessage]) error {
 		got = job.Payload
 		return nil
@@ -23,7 +24,7 @@ func TestARawPayloadIsWhatUnmarshalMakesOfIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		delivery := &Delivery{RawPayload: convert.RawJSON(text)}
-		err := w.handlers["q"].do(context.Background(), delivery)
+		err := w.inner.Adopt(&corvov1.FetchBatchJob{Queue: "q"}).Attempt.(attempt).handler.do(context.Background(), delivery)
 		clear(delivery.RawPayload) // the handler has a copy
 		if err != nil || !reflect.DeepEqual(got, wanted) {
 			t.Errorf("%q became %q, error %v", text, got, err)

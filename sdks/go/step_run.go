@@ -13,7 +13,6 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
-	"corvo.dev/corvo/internal/worker"
 )
 
 // StepOption is an option of [Step].
@@ -240,7 +239,7 @@ func (s *StepRun) awaitFunction(ctx context.Context, do stepFunction) (any, erro
 		defer cancel()
 	}
 	var value any
-	err, returned := worker.ErrGoexit, make(chan struct{})
+	err, returned := errGoexit, make(chan struct{})
 	go func() {
 		defer close(returned)
 		value, err = s.callFunction(ctx, do)
@@ -326,7 +325,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 		}
 	default:
 		rejection := e.tryWrite(s.named(&corvov1.StepWrite{Run: run}))
-		if rejection != nil && rejection.stepAction == actionFailStep {
+		if rejection != nil && core.StepAction(rejection) == actionFailStep {
 			failure := &corvov1.StepOutcome{
 				Error: string(TooLarge) + ": " + rejection.Message, ErrorReason: string(TooLarge), DurationMs: run.DurationMs, Usage: run.Usage,
 			}
@@ -339,7 +338,7 @@ func (s *StepRun) record(run *corvov1.StepOutcome, err error) (o *outcome) {
 		case isFinished(e.record(s.Name)):
 			return nil
 		default:
-			return cmp.Or(o, rejectedStep(s.Name, publicError(core.ErrIncomplete)))
+			return cmp.Or(o, rejectedStep(s.Name, core.ErrIncomplete))
 		}
 	}
 	if run.Usage != nil { // Without a report, the server charges the whole reservation when this attempt ends.

@@ -193,7 +193,7 @@ func (w *Worker) sendSuspension(d *Delivery, o *outcome) *Error {
 	e.mu.Unlock()
 	limits, _ := encodeLimitReports(d.limitReports(o)) // Charge has checked them
 	update.Suspend = &corvov1.Suspension{Steps: update.Suspend.Steps, Count: update.Suspend.Count, Limits: limits}
-	if _, err := w.updateSteps(w.inner.Over, update); err != nil && err.stepAction != actionLeaseLost {
+	if _, err := w.updateSteps(w.inner.Over, update); err != nil && core.StepAction(err) != actionLeaseLost {
 		return err // a suspension whose response was lost has already released the lease
 	}
 	return nil
@@ -211,8 +211,8 @@ func (w *Worker) suspend(d *Delivery, o *outcome) {
 
 // endContext cancels the context of a handler that has returned. After a suspension, a goroutine that the handler has left
 // behind first gets the time to reach its step, because the job may be waiting for just that step.
-func (d *Delivery) endContext(end ending) {
-	if cancel := d.leased.Cancel; end.outcome != nil && end.outcome.kind == outcomeSuspend {
+func (d *Delivery) endContext(o *outcome) {
+	if cancel := d.leased.Cancel; o != nil && o.kind == outcomeSuspend {
 		time.AfterFunc(branchTimeMax, func() { cancel(nil) })
 	} else {
 		cancel(nil)
