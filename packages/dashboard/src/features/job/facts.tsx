@@ -50,7 +50,7 @@ export function JobFacts({ job }: { job: Job }) {
         </Link>
       ),
     ],
-    ["Chain", job.chainId && `step ${(job.chainStep ?? 0) + 1}`],
+    ["Chain", job.chainId && placeInChain(job.chainStep ?? 0)],
     ["Batch", job.batchId && <Link to={at("batches", job.batchId)}>{job.batchId}</Link>],
     ["Schedule", job.scheduleId],
     ["Cost", job.costUsd > 0 && money(job.costUsd)],
@@ -128,4 +128,9 @@ function Tag({ name, value }: { name: string; value: unknown }) {
       {words}
     </Link>
   );
+}
+
+function placeInChain(step: number): string {
+  if (step >= 0) return `step ${step + 1}`;
+  return step === -1 ? "on exit" : "on failure";
 }
