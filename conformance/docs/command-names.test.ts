@@ -10,7 +10,7 @@ const nouns = new Set(commands.filter(isGroup).map(({ name }) => name));
 
 /** Texts that look like a command, but are prose, internal labels or the arguments of other programs. */
 const notCommands =
-  /from corvo import|corvo (derived|signing|peer|session|node|executable|is)\b|(install|upgrade) corvo|python -m corvo|corvo(?= corvo )/g;
+  /from corvo import|[Pp]ackage corvo|corvo (derived|signing|peer|session|node|executable|is)\b|(install|upgrade) corvo|python -m corvo|corvo(?= corvo )/g;
 
 /** Returns the commands in a text that are not taught, such as `corvo queues`. */
 function untaught(text: string): string[] {

@@ -1,5 +1,5 @@
 // Package convert converts and checks single values on their way between the SDK's types and the API's messages. The
-// generated calls of the packages corvo and admin use it as tools/protogen/sdk/codecs.mjs specifies, and so does
+// generated calls of the package corvo and package admin use it as tools/protogen/sdk/codecs.mjs specifies, and so does
 // hand-written code.
 package convert
 
