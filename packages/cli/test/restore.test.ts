@@ -25,13 +25,17 @@ test("a backup replaces a server's content only after a question, or with --yes"
   expect(calls()).toHaveLength(2);
 });
 
-test("jobs as JSON: finished and held ones are left out unless they are asked for", async () => {
+test("jobs as JSON: finished ones are left out unless they are asked for", async () => {
   const files = { "jobs.json": '{"jobs":[]}' };
   const path = "POST /api/v1/admin/restore?state=";
-  server.on(`${path}pending%2Cactive%2Cretrying%2Cscheduled`, 200, { status: "ok", restored_jobs: 2, skipped_jobs: 3 });
+  server.on(`${path}pending%2Cactive%2Cretrying%2Cscheduled%2Cheld`, 200, {
+    status: "ok",
+    restored_jobs: 2,
+    skipped_jobs: 3,
+  });
   expect(await corvo("restore jobs.json", { files })).toMatchObject({
     code: 0,
-    out: "Restored: 2 jobs added; 3 in other states were left out\n",
+    out: "Restored: 2 jobs added; 3 in other states left out\n",
   });
   server.on(`${path}dead`, 200, { status: "ok", restored_jobs: 1, skipped_jobs: 0 });
   expect((await corvo("restore jobs.json --state dead", { files })).out).toBe("Restored: 1 job added\n");
@@ -39,7 +43,11 @@ test("jobs as JSON: finished and held ones are left out unless they are asked fo
   expect((await corvo("restore jobs.json --state held", { files })).err).toContain("jobs[0]: held");
   server.on(`${path}dead&skip_workflows=true`, 200, { status: "ok", restored_jobs: 1, skipped_workflow_jobs: 2 });
   expect((await corvo("restore jobs.json --state dead --skip-workflows", { files })).out).toBe(
-    "Restored: 1 job added; 2 in workflows were left out\n",
+    "Restored: 1 job added; 2 in workflows left out\n",
+  );
+  server.on(`${path}dead&validate_only=true`, 200, { status: "ok", restored_jobs: 1, skipped_jobs: 2 });
+  expect((await corvo("restore jobs.json --state dead --dry-run", { files })).out).toContain(
+    "2 in other states left out",
   );
   expect(await corvo("restore jobs.json --state daed", { files })).toMatchObject({ code: 2 });
 });

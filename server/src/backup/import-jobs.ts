@@ -168,7 +168,7 @@ function cannotImport({ value, fields }: FileJob, obstacle: string): RpcError {
   const id = fields.string("id");
   const job = id === "" ? value.field : `${value.field} (${quoted(id)})`;
   const advice =
-    "To move such jobs, restore a full backup with corvo restore. To import the other jobs, set skip_workflows=true, or pass --skip-workflows.";
+    "Let such jobs finish first, or move them in a full backup with corvo restore, which replaces all data of the new server. To import the other jobs, set skip_workflows=true, or pass --skip-workflows.";
   return invalid(`${job} ${obstacle}, so it cannot be imported from JSON. No job was added. ${advice}`, value.field);
 }
 

@@ -130,8 +130,8 @@ export async function saveDownload(session: Session, path: string, parts: AsyncI
   }
 }
 
-/** The states that a JSON import includes by default: those of jobs that would run without intervention. */
-const unfinished = "pending,active,retrying,scheduled";
+/** The states that a JSON import includes by default. */
+const unfinished = "pending,active,retrying,scheduled,held";
 
 function statesGiven(flags: Flags): string {
   const states = (flagValue(flags, "state") ?? unfinished).split(",").map((state) => state.trim());
@@ -182,7 +182,7 @@ export const restore: CommandSpec = {
     "Restoring a full backup replaces all data on the server. You are asked to confirm, and scripts must pass --yes. The previous data is kept in the before-restore subdirectory of the server's data directory.",
     "Corvo verifies the whole file first, so a corrupt backup changes nothing. Use --dry-run to run only that check.",
     "The restored node becomes a single-node cluster. API keys that were revoked after the backup was taken become valid again.",
-    "Restoring a JSON export (from corvo backup create --format json) adds its jobs to the server as new jobs. Finished and held jobs are skipped by default. Use --state dead to run the dead jobs again. Held and rejected jobs that you include are imported as held.",
+    "Restoring a JSON export (from corvo backup create --format json) adds its jobs to the server as new jobs. Finished jobs are skipped by default. Use --state dead to run the dead jobs again. Held and rejected jobs are imported as held.",
     continuousBackupNote,
   ],
   async run(session, [path], flags) {
@@ -221,15 +221,15 @@ export const restore: CommandSpec = {
     };
     const response = await session.client.upload("/api/v1/admin/restore", query, session.io.readParts(path));
     const restored = response.body as Record<string, number | undefined> & { warnings?: string[] };
-    const skipped = restored.skipped_jobs ? `; ${restored.skipped_jobs} in other states were left out` : "";
+    const skipped = restored.skipped_jobs ? `; ${restored.skipped_jobs} in other states left out` : "";
     const inWorkflows = restored.skipped_workflow_jobs
-      ? `; ${restored.skipped_workflow_jobs} in workflows were left out`
+      ? `; ${restored.skipped_workflow_jobs} in workflows left out`
       : "";
     const what =
       restored.live_jobs === undefined
         ? `${plural(restored.restored_jobs ?? 0, "job")} added${skipped}${inWorkflows}`
         : `${restored.live_jobs} live and ${restored.finished_jobs} finished jobs`;
-    session.printChange(response, path, `Restored: ${what}`);
+    session.printChange(response, path, `Restored: ${what}`, `would succeed with ${what}`);
     for (const warning of restored.warnings ?? []) session.note(warning);
   },
 };
