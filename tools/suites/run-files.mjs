@@ -5,12 +5,19 @@ import { join } from "node:path";
 import { createVitest } from "vitest/node";
 import { main, root, run, step } from "../lib.mjs";
 
+/** Reports errors that belong to no test. Vitest prints them only at the end, which a stopped suite never reaches. */
+function fail(where, errors) {
+  for (const { message } of errors) {
+    console.log(`          failed: ${where}: ${message}`);
+    process.send("failed");
+  }
+}
+
 const tellParent = {
   onTestCaseResult: (test) => process.send(test.result().state),
-  onTestModuleEnd(file) {
-    // A file also fails if it cannot be loaded, or if one of its hooks throws.
-    if (!file.ok() && [...file.children.allTests("failed")].length === 0) process.send("failed");
-  },
+  // A group or a file has errors of its own if one of its hooks throws, or if it cannot be loaded.
+  onTestSuiteResult: (group) => fail(group.fullName, group.errors()),
+  onTestModuleEnd: (file) => fail(file.relativeModuleId, file.errors()),
 };
 
 main(async () => {
@@ -22,6 +29,7 @@ main(async () => {
     watch: false,
     disableConsoleIntercept: true,
     reporters: ["./tools/testing/reporter.mjs", tellParent],
+    onUnhandledError: (error) => fail("outside of any test", [error]),
   });
   delete process.env.CORVO_SUITE_FILES; // A test that starts Vitest must not inherit it.
   await vitest.standalone();
