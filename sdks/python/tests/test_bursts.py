@@ -8,7 +8,7 @@ from http import HTTPStatus
 from typing import Any
 
 import pytest
-from fake_server import Code, FakeServer, accept
+from fake_server import INFO, Code, FakeServer, accept
 from watching import until
 
 import corvo
@@ -95,7 +95,7 @@ async def test_calls_wait_for_a_connection_within_their_timeout_but_those_of_lea
     def answer(method: str, request: Any) -> Any:
         arrived.append(method)
         if method == "GetServerInfo":
-            answers.wait(60)
+            return answers.wait(60) and INFO
         return pb.GetServerInfoResponse()  # an empty message fits every method
 
     with FakeServer(answer, passes_info=True) as url:

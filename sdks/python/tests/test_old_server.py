@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import itertools
 import threading
 from typing import Any
 
@@ -57,3 +58,36 @@ async def test_calls_that_share_a_lookup_time_out_and_are_cancelled_alone() -> N
             answers.set()
             await second
         assert methods.count("Enqueue") == 1
+
+
+async def test_the_first_enqueues_keep_their_order_while_more_arrive() -> None:
+    with FakeServer(accept) as url:
+        async with corvo.connect(url) as client:
+            passed: list[int] = []
+
+            async def check(i: int) -> None:
+                await client._connection.reject_old_server()
+                passed.append(i)
+
+            async with asyncio.TaskGroup() as tasks:
+                for started in itertools.count():
+                    tasks.create_task(check(started))
+                    await asyncio.sleep(0)
+                    if passed:
+                        break
+    assert passed == list(range(started + 1))
+
+
+@pytest.mark.parametrize("cut_off", ["GetServerInfo", "Enqueue"])
+async def test_an_empty_response_passes_neither_for_an_old_server_nor_for_a_job(cut_off: str) -> None:
+    methods: list[str] = []
+
+    def answer(method: str, request: Any) -> Any:
+        methods.append(method)
+        if method == cut_off and methods.count(method) == 1:
+            return pb.EnqueueResponse()  # An empty message fits every method.
+        return INFO if method == "GetServerInfo" else accept(method, request)
+
+    with FakeServer(answer, passes_info=True) as url:
+        async with corvo.connect(url) as client:
+            assert (await client.enqueue("q", 1)).id == "1"

@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from google.protobuf.message import Message
 
 from corvo.v1.worker_pb2 import (
+    EnqueueBatchResponse,
+    EnqueueResponse,
     GetServerInfoRequest,
     GetServerInfoResponse,
     LifecycleStreamRequest,
@@ -28,13 +30,17 @@ from .wire import Awaiting, Wire
 SDK_NAME = "corvo-python"
 SDK_VERSION = "0.5.0"
 
+_NEVER_EMPTY = (EnqueueResponse, EnqueueBatchResponse, GetServerInfoResponse)
+"""An empty body is a valid message, so a cut-off response would pass for stored jobs or for an old server."""
+
 
 class ServerCheck:
     """Whether a client has seen that its server is new enough, and the lookup that is finding that out."""
 
     def __init__(self) -> None:
         self.has_passed = False
-        self.lookups: PerLoop[set[asyncio.Task[None]]] = PerLoop(set)
+        self.waiting = 0
+        self.lookups: PerLoop[list[asyncio.Event]] = PerLoop(list)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +106,10 @@ class Connection:
         while True:
             try:
                 left = max(0.001, until - time.monotonic())
-                return await self.wire.unary(path, request, response, left, self.metadata())
+                answer = await self.wire.unary(path, request, response, left, self.metadata())
+                if response in _NEVER_EMPTY and not self.validate_only and not answer.ByteSize():
+                    raise unavailable("the server's response is empty; a proxy may have cut it off")
+                return answer
             except CorvoError as error:
                 wait = self.backoff.wait(attempt, error.retry_after)
                 attempt += 1
@@ -112,23 +121,38 @@ class Connection:
 
     async def reject_old_server(self) -> None:
         """Call this before creating jobs, because Corvo 0.3 would ignore the options that it does not know."""
-        if self.server_check.has_passed:
+        check = self.server_check
+        if check.has_passed and not check.waiting:
             return
         until = time.monotonic() + self.timeout
-        if isinstance(self.wire, Awaiting):  # A burst of first enqueues shares one lookup, if that succeeds.
-            if lookups := self.server_check.lookups.get():
-                await asyncio.wait(lookups, timeout=self.timeout)
-            else:
-                lookups.add(lookup := asyncio.create_task(self._check_server(until)))
-                lookup.add_done_callback(lookups.discard)
-                await lookup
-        if not self.server_check.has_passed:
+        if not isinstance(self.wire, Awaiting):
             await self._check_server(until)
+            return
+        lookups = check.lookups.get()  # A burst of first enqueues shares one lookup, and keeps its order.
+        check.waiting += 1
+        try:
+            if check.has_passed:
+                await asyncio.sleep(0)  # The calls that the lookup has just woken go first.
+            async with asyncio.timeout(self.timeout):
+                while lookups:
+                    await lookups[0].wait()
+        except TimeoutError:
+            message = "the server did not report its version in time, so no job was sent"
+            raise error_of(message, reason="TIMEOUT", code="deadline_exceeded") from None
+        finally:
+            check.waiting -= 1
+        lookups.append(asyncio.Event())
+        try:
+            await self._check_server(until)
+        finally:
+            lookups.pop().set()
 
     async def _check_server(self, until: float) -> None:
+        if self.server_check.has_passed:
+            return
         info = await self.call(GetServerInfoRequest(), GetServerInfoResponse, timeout=until - time.monotonic())
         if not info.features:
-            problem = f"this SDK needs Corvo 0.5 or newer, but the server is version {info.server_version or 'unknown'}"
+            problem = f"this SDK needs Corvo 0.5 or newer, but the server is version {info.server_version}"
             raise error_of(f"{problem}; upgrade the server", reason="UNSUPPORTED", code="unimplemented")
         self.server_check.has_passed = True
 
