@@ -147,5 +147,6 @@ test("an import does not let a job overtake an earlier one of its sequence that 
   expect(json.error).toContain("jobs[0] waits for an earlier job of its sequence");
   const skipping = await rest.post("admin/restore?state=pending&skip_workflows=true", { jobs });
   expect(skipping.json).toMatchObject({ restored_jobs: 1, skipped_jobs: 2, skipped_workflow_jobs: 1 });
+  expect(skipping.json.warnings).toEqual([expect.stringMatching(/^jobs\[\d\]: skipped because it is not a plain job/)]);
   expect((await rest.take("gap")).payload).toEqual({ sequence_position: 1 });
 });

@@ -41,9 +41,7 @@ export const commandFlags = {
    * `default`, but its webhooks and approval policies belong to the whole server.
    */
   confinedAdmin: 32,
-  /**
-   * The jobs are imported from a file. Jobs that were blocked stay blocked, even by dependencies that no longer exist.
-   */
+  /** The jobs are imported from a file, so they neither merge with other jobs nor cancel them. */
   imported: 64,
   /** The caller's namespace is far above its share of the leader's disk, so its running jobs must not store more. */
   lowDisk: 128,

@@ -297,8 +297,11 @@ class Import {
       if (outcome === "imported") await add(job);
       else if (outcome === "filtered") counts.skippedJobs++;
       else if (outcome === "expired") warnings.add(outcome, job.value.field);
-      else if (this.skipsWorkflows) counts.skippedWorkflowJobs++;
-      else throw cannotImport(job, obstacles[outcome]);
+      else if (!this.skipsWorkflows) throw cannotImport(job, obstacles[outcome]);
+      else {
+        counts.skippedWorkflowJobs++;
+        warnings.add("notPlain", job.value.field);
+      }
     }
     await flush();
     return { ...counts, namespace, warnings: warnings.sentences() };

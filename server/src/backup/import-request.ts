@@ -174,6 +174,7 @@ function retriesOf(fields: JsonFields): JobRequest {
 
 const texts = {
   expired: "skipped because the job has expired",
+  notPlain: "skipped because it is not a plain job, so only a full backup can move it",
   duplicate: "skipped because another job has the same unique key or idempotency key",
   held: "was held or rejected, so it was imported as held and needs an approval",
   attempts: "earlier attempts and their errors were not imported, so the attempt count starts again",
