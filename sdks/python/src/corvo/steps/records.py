@@ -9,8 +9,6 @@ from corvo.v1 import step_pb2 as pb
 
 from .._client.step_records import Records
 
-STEPS_MAX = 10_000
-"""The number of steps that a job can have."""
 _CACHE_BYTES_MAX = 64 * 1024 * 1024
 
 
