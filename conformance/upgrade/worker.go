@@ -66,7 +66,7 @@ func main() {
 	corvo.HandleQueue(worker, "workflows", func(ctx context.Context, job *corvo.Job[workflow]) error {
 		return run(ctx, client, job)
 	})
-	if err := worker.Run(context.Background()); err != nil {
+	if err := worker.RunUntilSignal(context.Background()); err != nil {
 		log.Fatal(err)
 	}
 }

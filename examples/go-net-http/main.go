@@ -27,7 +27,7 @@ func main() {
 	defer client.Close()
 
 	if *isWorker {
-		err = newWorker(client).Run(context.Background())
+		err = newWorker(client).RunUntilSignal(context.Background())
 	} else {
 		err = serve(routes(client))
 	}

@@ -153,7 +153,7 @@ func TestJobsWithoutAWorker(t *testing.T) {
 func TestBatchChainAndChildren(t *testing.T) {
 	client, queue := Connect(t)
 	ctx := Within(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[json.RawMessage]) error {
 		return job.SetResult(job.Payload)
 	})
@@ -199,7 +199,7 @@ func TestBatchChainAndChildren(t *testing.T) {
 func TestAgentLoopAndApproval(t *testing.T) {
 	client, queue := Connect(t)
 	ctx := Within(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
 		var notes []int
 		Must(t, job.LastCheckpoint(&notes))

@@ -14,7 +14,7 @@
 //	corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[Mail]) error {
 //		return send(ctx, job.Payload)
 //	})
-//	err = worker.Run(ctx)
+//	err = worker.RunUntilSignal(ctx)
 //
 // When Enqueue returns, the job is stored on disk. A job can run more than once, for example after a worker crashes, so
 // make your handlers idempotent.

@@ -22,7 +22,7 @@ func work(t *testing.T, client *corvo.Client, jobs int, fault func(*Counts)) {
 	queue := QueueName(t)
 	var events Counts
 	var handled atomic.Int64
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(8), events.Option())
+	worker := corvo.NewWorker(client, corvo.WithConcurrency(8), events.Option())
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		time.Sleep(2 * time.Millisecond)
 		handled.Add(1)

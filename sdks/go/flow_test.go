@@ -121,7 +121,7 @@ func TestACollectorIsEnqueuedAsAnItemAndHandledAsASlice(t *testing.T) {
 	if rest[0].Merged || rest[1] != (corvo.Enqueued{ID: first.ID, Merged: true}) {
 		t.Fatalf("got %+v after %+v", rest, first)
 	}
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.HandleCollected(worker, func(_ context.Context, job *corvo.Job[[]click]) error { return job.SetResult(job.Payload) })
 	Start(t, worker)
 	job, err := client.Finished(Within(t), first.ID)
@@ -201,7 +201,7 @@ func TestOutcomesAcceptADelayThatHasPassed(t *testing.T) {
 func TestAHandlerHearsOfItsReplacementWithoutWaitingForAHeartbeat(t *testing.T) {
 	client, queue := Connect(t)
 	var events Counts
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithLease(24*time.Hour), events.Option())
+	worker := corvo.NewWorker(client, corvo.WithLease(24*time.Hour), events.Option())
 	causes := make(chan error, 1)
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[bool]) error {
 		if job.Payload {

@@ -27,7 +27,7 @@ func TestAPanicBesideTheHandlerFailsOnlyTheAttempt(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			client, queue := Connect(t)
-			worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(c.onEvent))
+			worker := corvo.NewWorker(client, corvo.WithOnEvent(c.onEvent))
 			if c.middleware != nil {
 				worker.Use(c.middleware)
 			}

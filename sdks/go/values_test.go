@@ -23,7 +23,7 @@ type tree struct {
 
 func TestValuesArriveUnchanged(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[tree]) error {
 		job.AddArtifact("report", "s3://reports/1")
 		return job.SetResult(job.Payload)
@@ -201,7 +201,7 @@ func TestInvalidArgumentsAreRejectedByName(t *testing.T) {
 
 func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
 		for range 101 {
 			job.AddArtifact("report", "s3://reports/1")
@@ -223,7 +223,7 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 	Must(t, admin.New(client).Budgets.Set(Within(t), admin.QueueBudget(queue), admin.Budget{PerJobUSD: corvo.Ptr(1.0)}))
 	t.Cleanup(func() { Must(t, admin.New(client).Budgets.Delete(context.Background(), admin.QueueBudget(queue))) })
 	losses := make(chan error, 10)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 		if e.Type == corvo.EventLeaseLost {
 			losses <- e.Err
 		}
@@ -251,7 +251,7 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 
 func TestMiddlewareThatWrapsASuccessDoesNotRepeatIt(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
 		return func(ctx context.Context, d *corvo.Delivery) error {
 			return errors.Join(corvo.RetryAfter(0, next(ctx, d)))

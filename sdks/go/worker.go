@@ -13,7 +13,8 @@ import (
 	"corvo.dev/corvo/internal/worker"
 )
 
-// Worker fetches jobs and runs your handlers for them. Register handlers with [Handle], and then call [Worker.Run].
+// Worker fetches jobs and runs your handlers for them. Register handlers with [Handle], and then call [Worker.Run]
+// or [Worker.RunUntilSignal].
 //
 // A worker reconnects automatically after a server restart, an outage or a leader change. A job can run more than once,
 // for example after a crash, so make your handlers idempotent.
@@ -57,9 +58,12 @@ func (w *Worker) handle(queue string, h *handler) {
 	w.inner.AddQueue(queue, h.weight, w.acceptFor(h), func(hasRun bool) { w.addSchedules(queue, h, hasRun) })
 }
 
-// Run processes jobs until the context is cancelled, you call Stop, or the process gets SIGTERM or SIGINT. The worker
-// then shuts down gracefully: it releases the jobs that have not started and waits for the running jobs, and Run
-// returns nil. See [WithShutdownTimeout] and [WithShutdownSignals].
+// Run processes jobs until the context is cancelled or you call Stop. The worker then shuts down gracefully: it releases
+// the jobs that have not started and waits for the running jobs, and Run returns nil. See [WithShutdownTimeout].
+//
+// Run does not handle SIGTERM or SIGINT. If your application does, pass the context from [os/signal.NotifyContext], and
+// wait for Run to return before you close the client or exit. A program that is only a worker can call
+// [Worker.RunUntilSignal] instead.
 //
 // Run returns an error if the client is closed, or if the server rejects the worker permanently, for example because of
 // an invalid API key. It keeps running during a server outage.
@@ -67,6 +71,16 @@ func (w *Worker) handle(queue string, h *handler) {
 // You can call Run only once. It leaves no goroutines behind, except for handlers that ignore their cancelled context.
 func (w *Worker) Run(ctx context.Context) error {
 	return w.inner.Run(ctx, w.declareSchedules)
+}
+
+// RunUntilSignal is [Worker.Run] for a program that is only a worker. The first SIGTERM or SIGINT also shuts the worker
+// down gracefully, and RunUntilSignal then returns. A second signal, at least 1 s later, ends the process at once.
+//
+// The first signal does not end the process, so call it from main and exit when it returns.
+func (w *Worker) RunUntilSignal(ctx context.Context) error {
+	unwatch := w.inner.WatchSignals()
+	defer unwatch()
+	return w.Run(ctx)
 }
 
 // Stop begins a graceful shutdown, after which Run returns. It does not wait.

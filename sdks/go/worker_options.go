@@ -39,7 +39,6 @@ func defaultWorkerOptions() workerOptions {
 			Lease:           time.Minute,
 			Wait:            20 * time.Second,
 			ShutdownTimeout: 25 * time.Second,
-			ShutdownSignals: true,
 			WorkerID:        defaultWorkerID(hostname),
 			Hostname:        hostname,
 		},
@@ -111,17 +110,6 @@ func WithStrictOrder() WorkerOption {
 func WithShutdownTimeout(d time.Duration) WorkerOption {
 	mustBeWithin("WithShutdownTimeout", d, 0, 24*time.Hour)
 	return workerOption(func(o *workerOptions) { o.ShutdownTimeout = d })
-}
-
-// WithShutdownSignals sets whether SIGTERM and SIGINT shut the worker down. A second signal, at least 1 s later, ends
-// the process at once. Default: true.
-//
-// If Run was called in the main goroutine, it returns and your program carries on. Otherwise the process gets the signal
-// again 1 s after its last worker has drained, so that it ends as it would have without a worker. That does not happen if
-// your program has cancelled Run's context or called Stop by then. If your program handles these signals itself, do one of
-// those, or pass false.
-func WithShutdownSignals(on bool) WorkerOption {
-	return workerOption(func(o *workerOptions) { o.ShutdownSignals = on })
 }
 
 // WithWorkerID sets the worker's name in the dashboard and in "corvo worker list", 1 to 255 bytes. Default: host:pid.

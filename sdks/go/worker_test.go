@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -29,7 +27,7 @@ func (resize) Queue() string { return "resize" }
 
 func TestCallReturnsTheResult(t *testing.T) {
 	client, _ := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.Handle(worker, func(_ context.Context, job *corvo.Job[resize]) error {
 		return job.SetResult(fmt.Sprintf("%d-%s", job.Payload.Width, job.Payload.Image))
 	})
@@ -61,7 +59,7 @@ func TestAHandlerEndsAJob(t *testing.T) {
 		{"Discard", func() error { return corvo.Discard(boom) }, corvo.StateDead, 1, "boom"},
 		{"Cancel", func() error { return corvo.Cancel("not needed") }, corvo.StateCancelled, 1, ""},
 	}
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 	for i, c := range cases {
 		corvo.HandleQueue(worker, fmt.Sprint(queue, i), func(context.Context, *corvo.Job[any]) error { return c.returns() })
 	}
@@ -87,7 +85,7 @@ func TestAHandlerEndsAJob(t *testing.T) {
 
 func TestSnoozeAndReleaseCostNoAttempt(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	var releases []int
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
 		releases = append(releases, job.Releases)
@@ -111,7 +109,7 @@ func TestSnoozeAndReleaseCostNoAttempt(t *testing.T) {
 func TestErrorsAreMappedToOutcomes(t *testing.T) {
 	client, queue := Connect(t)
 	declined, broken := errors.New("declined"), errors.New("broken")
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil), corvo.WithOnError(func(err error) error {
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil), corvo.WithOnError(func(err error) error {
 		return corvo.Cancel("by the worker")
 	}))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[string]) error {
@@ -136,7 +134,7 @@ func TestErrorsAreMappedToOutcomes(t *testing.T) {
 
 func TestMiddlewareWrapsHandlers(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	var order []string
 	for _, name := range []string{"outer", "inner"} {
 		worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
@@ -159,7 +157,7 @@ func TestMiddlewareWrapsHandlers(t *testing.T) {
 
 func TestCheckpointAndProgress(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 	type place struct{ Page int }
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
 		var last place
@@ -186,7 +184,7 @@ func TestCheckpointAndProgress(t *testing.T) {
 func TestCancellingAJobEndsItsContext(t *testing.T) {
 	client, queue := Connect(t)
 	var lost atomic.Bool
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithLease(3*time.Second),
+	worker := corvo.NewWorker(client, corvo.WithLease(3*time.Second),
 		corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 			if e.Type == corvo.EventLeaseLost {
 				lost.Store(true)
@@ -219,7 +217,7 @@ func TestCancellingAJobEndsItsContext(t *testing.T) {
 
 func TestAHandlerTimeoutFailsTheAttempt(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 	free := make(chan struct{})
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
 		<-ctx.Done()
@@ -243,7 +241,7 @@ func TestAHandlerTimeoutFailsTheAttempt(t *testing.T) {
 
 func TestOnErrorDecidesAboutAHandlerTimeout(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil),
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil),
 		corvo.WithOnError(func(err error) error {
 			if errors.Is(err, corvo.Timeout) {
 				return corvo.Cancel("too slow")
@@ -266,7 +264,7 @@ func TestOnErrorDecidesAboutAHandlerTimeout(t *testing.T) {
 func TestShutdownReleasesWhatStillRuns(t *testing.T) {
 	client, queue := Connect(t)
 	var events sync.Map
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithShutdownTimeout(50*time.Millisecond),
+	worker := corvo.NewWorker(client, corvo.WithShutdownTimeout(50*time.Millisecond),
 		corvo.WithOnEvent(func(e corvo.WorkerEvent) { events.Store(e.Type, true) }))
 	running := make(chan string, 2)
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[string]) error {
@@ -302,7 +300,6 @@ func TestShutdownReleasesWhatStillRuns(t *testing.T) {
 
 func TestNoGoroutineStaysAfterRun(t *testing.T) {
 	_, queue := Connect(t)
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGUSR1) // the first call starts a goroutine of the runtime
 	before := runtime.NumGoroutine()
 	client, _ := Connect(t)
 	worker := corvo.NewWorker(client, corvo.WithHealth("127.0.0.1:0"))
@@ -357,7 +354,7 @@ func (book) Queue() string { return "books" }
 
 func TestAStepCompletesTheJobAndEnqueuesItsChildren(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[book]) error {
 		var pages []corvo.NewJob
 		for n := range job.Payload.Pages {

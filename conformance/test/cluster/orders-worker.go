@@ -188,7 +188,7 @@ func main() {
 	worker := corvo.NewWorker(client, corvo.WithConcurrency(50), corvo.WithLease(5*time.Second), corvo.WithOnEvent(func(corvo.WorkerEvent) {}))
 	corvo.HandleQueue(worker, "orders", fulfil)
 	corvo.HandleQueue(worker, "shipments", ship)
-	if err := worker.Run(context.Background()); err != nil {
+	if err := worker.RunUntilSignal(context.Background()); err != nil {
 		log.Fatal(err)
 	}
 }

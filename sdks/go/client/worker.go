@@ -2,10 +2,7 @@ package client
 
 import (
 	"context"
-	"os"
-	"os/signal"
 	"sync"
-	"syscall"
 	"time"
 
 	"corvo.dev/corvo"
@@ -82,10 +79,7 @@ func (w *Worker) Start(ctx context.Context) error {
 	}
 	w.worker = worker
 	w.mu.Unlock()
-	// Corvo v0.3 leaves the rest of the program running after a signal, so the worker must not pass the signal on.
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	return worker.Run(ctx)
+	return worker.RunUntilSignal(ctx)
 }
 
 // Stop lets Start finish the running jobs and return.

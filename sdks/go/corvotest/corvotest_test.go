@@ -147,7 +147,7 @@ func TestStart(t *testing.T) {
 	const attempts = 3
 	ended := make(chan error, attempts)
 	for range attempts {
-		worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+		worker := corvo.NewWorker(client)
 		corvo.Handle(worker, func(_ context.Context, job *corvo.Job[order]) error {
 			if job.Attempt < attempts {
 				return errors.New("not yet")

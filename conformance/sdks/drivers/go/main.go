@@ -8,8 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
+	"syscall"
 
 	"corvo.dev/corvo"
 )
@@ -31,6 +34,7 @@ type driver struct {
 	runs    map[string]*run
 	started int
 	working sync.WaitGroup // workers that have not stopped
+	hasLeft atomic.Bool    // main only waits for the workers
 }
 
 // errUnsupported: the SDK, or this driver, has no such function.
@@ -55,12 +59,27 @@ func main() {
 			os.Exit(1)
 		}
 		if r.Verb == "leave" {
+			d.hasLeft.Store(true)
 			d.write(object{"id": r.ID, "result": object{}})
 			d.working.Wait()
 			return
 		}
 		go d.answer(r)
 	}
+}
+
+// exitAfterSignal does what a Go application must do if it serves requests beside its workers: after a signal, it waits
+// for them and exits. The SDK does not end the process on the first signal.
+func (d *driver) exitAfterSignal() {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	go func() {
+		received := <-signals
+		d.working.Wait()
+		if !d.hasLeft.Load() {
+			os.Exit(128 + int(received.(syscall.Signal)))
+		}
+	}()
 }
 
 func (d *driver) write(line any) {

@@ -54,14 +54,11 @@ type workerOptions struct {
 	StuckGraceMs                            *float64
 	ScheduleSet                             *string
 	Order, WorkerID, Hostname, Health       *string
-	ShutdownSignals                         *bool
+	ShutdownSignals                         bool
 }
 
 func (o workerOptions) list() []corvo.WorkerOption {
 	var list []corvo.WorkerOption
-	if o.ShutdownSignals != nil {
-		list = append(list, corvo.WithShutdownSignals(*o.ShutdownSignals))
-	}
 	if o.StuckGraceMs != nil {
 		list = append(list, corvo.WithStuckGrace(ms(*o.StuckGraceMs)))
 	}
@@ -335,10 +332,15 @@ func (d *driver) work(a workerArgs) (any, error) {
 	d.workers[a.Worker] = worker
 	d.mu.Unlock()
 	d.working.Add(1)
+	work := worker.Run
+	if a.Options.ShutdownSignals {
+		work = worker.RunUntilSignal
+		d.exitAfterSignal()
+	}
 	go func() {
 		defer d.working.Done()
 		line := object{"event": "stopped", "worker": a.Worker}
-		if err := worker.Run(context.Background()); err != nil {
+		if err := work(context.Background()); err != nil {
 			line["error"] = errorOf(err)
 		}
 		d.write(line)

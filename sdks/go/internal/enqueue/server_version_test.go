@@ -51,7 +51,7 @@ func TestAnOldServerGetsNoJobAndANewOneIsAskedOnce(t *testing.T) {
 	// A shared case covers the other calls that create jobs.
 	_, err := client.Commit(ctx, "job", 1, corvo.Commit{Jobs: []corvo.NewJob{corvo.Add(job)}})
 	ExpectReason(t, err, corvo.Unsupported)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithScheduleSet("app"))
+	worker := corvo.NewWorker(client, corvo.WithScheduleSet("app"))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil },
 		corvo.WithSchedule("s", "@daily", job, corvo.Schedule{}))
 	ExpectReason(t, worker.Run(ctx), corvo.Unsupported)

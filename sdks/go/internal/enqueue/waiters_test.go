@@ -81,7 +81,7 @@ func awaitJob(ctx context.Context, client *corvo.Client, id string) <-chan error
 }
 
 func doubling(t *testing.T, client *corvo.Client, queue string) {
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(100))
+	worker := corvo.NewWorker(client, corvo.WithConcurrency(100))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(2 * job.Payload)
 	})
@@ -251,7 +251,7 @@ func TestAWaiterWithoutTheRightToReadEventsReadsItsJob(t *testing.T) {
 
 func TestCallTellsWhyAJobWasCancelled(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[int]) error { return corvo.Cancel("sold out") })
 	Start(t, worker)
 	err := client.Call(Within(t), corvo.To(queue, 1), nil)

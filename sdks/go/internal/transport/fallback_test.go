@@ -69,7 +69,7 @@ func TestAnIPv6AddressWithAPath(t *testing.T) {
 func expectWork(t *testing.T, client *corvo.Client) {
 	t.Helper()
 	queue := QueueName(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(2 * job.Payload)
 	})

@@ -111,7 +111,7 @@ func TestAMissingServerIsNamed(t *testing.T) {
 	client := ConnectTo(t, "http://127.0.0.1:1/queue", corvo.WithTries(1))
 	_, ofCall := client.Enqueue(Within(t), corvo.To("q", 1))
 	ofWorker := make(chan error, 100)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(e corvo.WorkerEvent) {
 		if e.During == "fetch" {
 			ofWorker <- e.Err
 		}

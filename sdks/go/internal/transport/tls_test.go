@@ -63,7 +63,7 @@ func TestTLSWithAPrivateAuthorityAndAClientCertificate(t *testing.T) {
 		client, queue := ConnectTo(t, url, options...), QueueName(t)
 		added, err := client.Enqueue(Within(t), corvo.To(queue, 1))
 		Must(t, err)
-		worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+		worker := corvo.NewWorker(client)
 		corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[int]) error { return nil })
 		Start(t, worker)
 		job, err := client.Finished(Within(t), added.ID)

@@ -11,7 +11,7 @@ import (
 
 func TestARefusedResultHoldsUpNoOtherAcknowledgement(t *testing.T) {
 	client, queue := ConnectToHandler(t, LimitingProxy(t, 100_000), corvo.WithTransport(corvo.TransportHTTP1)), QueueName(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
 		return job.SetResult(strings.Repeat("x", job.Payload))
 	})

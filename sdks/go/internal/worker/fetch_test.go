@@ -78,7 +78,7 @@ func TestNothingIsFetchedWhileTooMuchIsUnacknowledged(t *testing.T) {
 				return jobs.grant(f)
 			})
 			var events Counts
-			worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithConcurrency(1000), events.Option())
+			worker := corvo.NewWorker(client, corvo.WithConcurrency(1000), events.Option())
 			corvo.HandleQueue(worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
 				defer finished.Tell()
 				defer handled.Add(1)
@@ -112,7 +112,7 @@ type steppedWorker struct {
 
 func startStepped(t *testing.T, client *corvo.Client, options ...corvo.WorkerOption) *steppedWorker {
 	w := &steppedWorker{started: make(chan uint64, 1000), finish: make(chan struct{})}
-	w.Worker = corvo.NewWorker(client, append(options, corvo.WithShutdownSignals(false), w.events.Option())...)
+	w.Worker = corvo.NewWorker(client, append(options, w.events.Option())...)
 	corvo.HandleQueue(w.Worker, "q", func(_ context.Context, job *corvo.Job[any]) error {
 		w.started <- job.Fence
 		select {
@@ -227,7 +227,7 @@ func TestTheOrderOfQueues(t *testing.T) {
 				_, err := client.Enqueue(Within(t), corvo.To(prefix+queue, queue))
 				Must(t, err)
 			}
-			worker := corvo.NewWorker(client, append(c.options, corvo.WithShutdownSignals(false), corvo.WithConcurrency(1))...)
+			worker := corvo.NewWorker(client, append(c.options, corvo.WithConcurrency(1))...)
 			handled := make(chan string, len(c.wanted))
 			for _, queue := range []string{"z", "a"} {
 				corvo.HandleQueue(worker, prefix+queue, func(_ context.Context, job *corvo.Job[string]) error {

@@ -53,7 +53,7 @@ func TestProbesAndMetricsAreServedWhileAWorkerRuns(t *testing.T) {
 	}
 	var events Counts
 	address := freeAddress(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.Option(),
+	worker := corvo.NewWorker(client, corvo.WithHealth(address), events.Option(),
 		corvo.WithConcurrency(2), corvo.WithPrefetch(2))
 	finish := make(chan struct{})
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[int]) error {
@@ -81,7 +81,7 @@ func TestAWorkerWithoutAServerIsAliveButNotReady(t *testing.T) {
 	var events Counts
 	address := freeAddress(t)
 	worker := corvo.NewWorker(ConnectTo(t, "http://127.0.0.1:1"),
-		corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.Option())
+		corvo.WithHealth(address), events.Option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	Start(t, worker)
 	events.Reach(t, corvo.EventConnectionLost, 1)
@@ -93,7 +93,7 @@ func TestStuckHandlersLoseTheirSlotsAndFailLivez(t *testing.T) {
 	client, queue := Connect(t)
 	var events Counts
 	address := freeAddress(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithHealth(address), events.Option(),
+	worker := corvo.NewWorker(client, corvo.WithHealth(address), events.Option(),
 		corvo.WithConcurrency(2), corvo.WithStuckGrace(time.Millisecond))
 	free := make(chan struct{})
 	corvo.HandleQueue(worker, queue, func(context.Context, *corvo.Job[any]) error {

@@ -13,7 +13,7 @@ import (
 
 func TestAWorkerIsListedWithTheVersionOfItsProgram(t *testing.T) {
 	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithWorkerID(queue), corvo.WithVersion("1.9.2"))
+	worker := corvo.NewWorker(client, corvo.WithWorkerID(queue), corvo.WithVersion("1.9.2"))
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[int]) error {
 		core.Reveal(worker).Introduce(ctx)
 		workers, err := admin.New(client).Workers(ctx)

@@ -29,7 +29,7 @@ func TestAJobThatComesAgainEndsItsEarlierAttempt(t *testing.T) {
 		answer.Jobs[0].JobId = "job"
 		return answer
 	})
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	ended := make(chan error, 1)
 	corvo.HandleQueue(worker, "q", func(ctx context.Context, job *corvo.Job[any]) error {
 		if job.Fence == 1 {
@@ -65,7 +65,7 @@ func TestAFrameThatWasNotExecutedIsSentAgainUnchanged(t *testing.T) {
 		return Acked(f)
 	})
 	var events Counts
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), events.Option())
+	worker := corvo.NewWorker(client, events.Option())
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	Start(t, worker)
 	events.Reach(t, corvo.EventAcked, 1)
@@ -80,7 +80,7 @@ func TestAWorkerWhoseClientIsClosedEnds(t *testing.T) {
 		asked <- struct{}{}
 		return nil
 	})
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false))
+	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
 	ended := make(chan error)
 	go func() { ended <- worker.Run(Within(t)) }()
@@ -107,7 +107,7 @@ func TestA404OfAProxyIsAnOutage(t *testing.T) {
 		}
 		mux.ServeHTTP(w, r)
 	}), corvo.WithRetryWait(time.Millisecond, 5*time.Millisecond))
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
 	done := make(chan struct{})
 	finish := sync.OnceFunc(func() { close(done) })
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error {

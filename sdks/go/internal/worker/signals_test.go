@@ -35,7 +35,7 @@ func stuckWorker(queue string) {
 		fmt.Println("stopping")
 		select {}
 	})
-	fmt.Println("Run returned", worker.Run(context.Background()))
+	fmt.Println("It returned", worker.RunUntilSignal(context.Background()))
 }
 
 func init() {
@@ -76,7 +76,7 @@ func TestARepeatedSignalEndsTheProcessOnlyAfterASecond(t *testing.T) {
 	if lived := time.Since(first); lived < time.Second {
 		t.Error("it ended after", lived)
 	}
-	if process.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGTERM {
+	if process.ProcessState.ExitCode() != 143 {
 		t.Error(err)
 	}
 }
@@ -84,49 +84,41 @@ func TestARepeatedSignalEndsTheProcessOnlyAfterASecond(t *testing.T) {
 // programShape names the variable that turns the test program into programWithWorker.
 const programShape = "CORVO_TEST_PROGRAM_SHAPE"
 
-// programWithWorker runs a worker in one of the ways in which programs do. It prints a line when the worker is running.
+// programWithWorker runs a worker in one of the ways in which programs do. It prints a line when it wants a signal.
 func programWithWorker(shape string) {
 	client, err := corvo.Connect(corvo.WithURL("http://127.0.0.1:1"))
 	if err != nil {
 		panic(err)
 	}
-	running := sync.OnceFunc(func() { fmt.Println("running") })
-	var worker *corvo.Worker
-	worker = corvo.NewWorker(client, corvo.WithOnEvent(func(corvo.WorkerEvent) {
-		running()
-		<-core.Reveal(worker).Stopping.Done()
-		time.Sleep(100 * time.Millisecond) // makes the shutdown take a while
-	}))
+	ready := sync.OnceFunc(func() { fmt.Println("ready") })
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(corvo.WorkerEvent) { ready() }))
 	corvo.HandleQueue(worker, "q", func(context.Context, *corvo.Job[any]) error { return nil })
-	cleanUp := func() { time.Sleep(1500 * time.Millisecond) } // takes longer than the worker waits for the program
 	switch shape {
-	case "beside a server":
-		go worker.Run(context.Background())
-		time.Sleep(time.Hour)
-	case "beside a worker that starts during the shutdown":
-		late := corvo.NewWorker(client, corvo.WithOnEvent(nil))
-		corvo.HandleQueue(late, "q", func(context.Context, *corvo.Job[any]) error { return nil })
-		go worker.Run(context.Background())
-		<-core.Reveal(worker).Stopping.Done()
-		go late.Run(context.Background())
-		time.Sleep(time.Hour)
-	case "in main":
-		_ = worker.Run(context.Background())
-		cleanUp()
-	case "with its own handler":
+	case "Run":
+		err = worker.Run(context.Background())
+	case "Run with NotifyContext":
 		ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-		go worker.Run(ctx)
-		<-ctx.Done()
-		stop()
-		cleanUp()
+		defer stop()
+		err = worker.Run(ctx)
+	case "RunUntilSignal":
+		err = worker.RunUntilSignal(context.Background())
+	case "after RunUntilSignal":
+		ready = func() {}
+		worker.Stop()
+		err = worker.RunUntilSignal(context.Background())
+		fmt.Println("ready")
+		time.Sleep(time.Hour)
+	}
+	if err != nil {
+		panic(err)
 	}
 }
 
-func TestAfterDrainingAProgramReactsToTheSignalAsItWouldWithoutAWorker(t *testing.T) {
+func TestAWorkerTakesSignalsOnlyDuringRunUntilSignal(t *testing.T) {
 	t.Parallel()
 	for shape, wanted := range map[string]string{
-		"beside a server": "signal: terminated", "in main": "exit status 0", "with its own handler": "exit status 0",
-		"beside a worker that starts during the shutdown": "signal: terminated",
+		"Run": "signal: terminated", "Run with NotifyContext": "exit status 0",
+		"RunUntilSignal": "exit status 0", "after RunUntilSignal": "signal: terminated",
 	} {
 		process := exec.CommandContext(Within(t), os.Args[0])
 		process.Env = append(os.Environ(), programShape+"="+shape)

@@ -21,7 +21,7 @@ func TestNoJobWaitsForTheGoroutineOfAnother(t *testing.T) {
 		}
 		return Leased(1, 2, 3, 4, 5, 6, 7, 8, 9)
 	})
-	worker := corvo.NewWorker(client, corvo.WithShutdownSignals(false), corvo.WithShutdownTimeout(0), corvo.WithOnEvent(nil))
+	worker := corvo.NewWorker(client, corvo.WithShutdownTimeout(0), corvo.WithOnEvent(nil))
 	started := make(chan struct{}, 9)
 	corvo.HandleQueue(worker, "q", func(ctx context.Context, job *corvo.Job[any]) error {
 		started <- struct{}{}

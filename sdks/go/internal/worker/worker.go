@@ -16,7 +16,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
@@ -40,7 +39,6 @@ type Options struct {
 	Wait            time.Duration
 	Strict          bool
 	ShutdownTimeout time.Duration
-	ShutdownSignals bool
 	WorkerID        string
 	Hostname        string
 	Version         string
@@ -59,11 +57,9 @@ type Worker struct {
 	health       *health
 	outputChunks core.Batcher[*corvov1.OutputChunk, *corvov1.OutputChunkResult]
 
-	stop context.CancelFunc
-	// isStoppedByProgram is true once the program has called Stop, as opposed to a signal or an operator.
-	isStoppedByProgram atomic.Bool
-	values             context.Context // has the values of Run's context, for handlers
-	tasks              sync.WaitGroup  // all goroutines of Run except those of handlers
+	stop   context.CancelFunc
+	values context.Context // has the values of Run's context, for handlers
+	tasks  sync.WaitGroup  // all goroutines of Run except those of handlers
 	// wake notifies the loop, and drained notifies the shutdown. See changed.
 	wake, drained core.Notifier
 	// fetched wakes the lease watch, which uses leasesChanged to ask for an early heartbeat.
@@ -168,9 +164,6 @@ func (w *Worker) Run(ctx context.Context, beside func()) error {
 	if err := w.serveHealth(); err != nil {
 		return err
 	}
-	if w.o.ShutdownSignals {
-		defer w.watchSignals(ctx)()
-	}
 	polls, endPolls := context.WithCancel(over)
 	defer endPolls()
 	w.task(func() { w.loop(polls) })
@@ -198,10 +191,7 @@ func (w *Worker) Run(ctx context.Context, beside func()) error {
 }
 
 // Stop begins a graceful shutdown, after which Run returns. It does not wait.
-func (w *Worker) Stop() {
-	w.isStoppedByProgram.Store(true)
-	w.stop()
-}
+func (w *Worker) Stop() { w.stop() }
 
 // Abort begins the shutdown because of an error that Run will return, unless the shutdown has already begun.
 func (w *Worker) Abort(err error) {
