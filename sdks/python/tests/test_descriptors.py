@@ -65,7 +65,9 @@ class Collecting:
         if type(request) is pb.GetServerInfoRequest:
             return response(features=["flow"])
         self.note(request)
-        return response()
+        if response is pb.EnqueueResponse:
+            return response(job_id="j")
+        return response(job_ids=["j"]) if response is pb.EnqueueBatchResponse else response()
 
     def note(self, message: Any) -> None:
         if not message.DESCRIPTOR.full_name.startswith("corvo."):
