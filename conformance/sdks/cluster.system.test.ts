@@ -1,6 +1,6 @@
 // Plays cases on three nodes. Each SDK plays all that need a cluster. A proof also divides the other cases among the
 // drivers, on one shard and on four.
-import { describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { longProof, seedOr } from "../../tools/scale.js";
 import { Bed } from "./bed.js";
 import { type Case, isAboutDeployment, needsCluster, readCases } from "./case.js";
@@ -18,24 +18,27 @@ function shareOf(driver: string, shards: number): Case[] {
   return cases.filter((_, i) => peers[(i + seedOr(0) + shards) % peers.length] === driver);
 }
 
-async function expectCasesToPass(driver: string, played: Case[], shards: number): Promise<void> {
-  const bed = await Bed.start({ nodes: 3, shards });
-  try {
-    const { passed, wrong } = await playCases(bed, driver, played);
-    expect(wrong).toEqual([]);
-    expect(passed).toBeGreaterThan(0);
-  } finally {
-    await bed.close();
-  }
+async function expectCasesToPass(bed: Bed, driver: string, played: Case[]): Promise<void> {
+  const { passed, wrong } = await playCases(bed, driver, played);
+  expect(wrong).toEqual([]);
+  expect(passed).toBeGreaterThan(0);
 }
 
 // The cases mostly wait for elections, so each SDK has its own cluster, and they play side by side.
-test.concurrent.each(sdkNames())("%s passes the cases that need a cluster", { timeout: 1_800_000 }, (sdk) =>
-  expectCasesToPass(sdk, cases.filter(needsCluster), 1),
-);
+test.concurrent.each(sdkNames())("%s passes the cases that need a cluster", { timeout: 1_800_000 }, async (sdk) => {
+  const bed = await Bed.start({ nodes: 3, shards: 1 });
+  await expectCasesToPass(bed, sdk, cases.filter(needsCluster)).finally(() => bed.close());
+});
 
+// A new cluster moves the leaders of its shards, which a single call does not survive. So the drivers share one, and the SDKs go first.
 describe.runIf(longProof).each([1, 4])("shards: %i", (shards) => {
+  let bed: Bed;
+  beforeAll(async () => {
+    bed = await Bed.start({ nodes: 3, shards });
+  });
+  afterAll(() => bed?.close());
+
   test.each(driverNames())("%s passes its share of the cases", (driver) =>
-    expectCasesToPass(driver, shareOf(driver, shards), shards),
+    expectCasesToPass(bed, driver, shareOf(driver, shards)),
   );
 });
