@@ -108,44 +108,59 @@ type Batches struct{ c *Client }
 // Schedules manages schedules, which enqueue jobs at recurring times.
 type Schedules struct{ c *Client }
 
-// Retry makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-// back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
-// request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
-// fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that finished
-// while it was waiting for approval, is held again. Steps that called child jobs resume the same children. You
-// can retry a finished child job that is not detached only if it is dead or cancelled. Its parent must still be
-// waiting for it, or be suspended without having acted on its failure. Otherwise the request fails with
-// `WRONG_STATE`, unless the retry only continues to undo the child's steps. You cannot retry such a child at all
-// while its parent has a hold other than a question. If the job has steps, `PreviewRetry` tells you which of
-// them will run again.
-//
-// jobID: The ID of the job. You can also identify the job by its key.
-//
-// Result: Why the job is held after the retry. The job runs only when that hold has ended, for example through
-// `Approve`. The field is empty if the job is not held.
-func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) (string, error) {
-	check, request := new(convert.Check), new(corvov1.RetryJobRequest)
-	request.JobId = jobID
-	response, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
-	return response.GetHoldReason(), err
+// RetryJobOptions holds the options of [Client.Retry].
+type RetryJobOptions struct {
+	// AsNew enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act
+	// again. The old job then points to the new one, and cannot be retried any more. You need the permission
+	// `jobs:approve`.
+	AsNew bool
+
+	// SkipUndo gives up the undo that has parked the job, and continues the rollback. You need the permission
+	// `jobs:approve`.
+	SkipUndo bool
 }
 
-// Cancel cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
-// step's question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is
-// running, its worker finds out with the next heartbeat at the latest. If the job has recorded steps, its
-// handler first gets the chance to undo their work, for example to refund a charge. The job stays unfinished
-// until then, unless you set `force`. Without `force`, running step functions are not interrupted. A job with
-// recorded steps can be cancelled whatever is holding it, provided that you do not set `force`. Its handler can
-// undo the steps only after the hold has ended.
+// Retry makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
+// attempts back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect.
+// The request fails with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if
+// another job now holds the unique key. A job that was rejected is held again.
+//
+// A workflow continues with the same keys and children, and only the steps whose failures ended it run again. If
+// it has completed or has run an undo, you can only retry it with `AsNew`. A finished child or undo job
+// continues when you retry its parent.
+//
+// jobID: The ID of the job. You can also identify the job by its key.
+func (c *Client) Retry(ctx context.Context, jobID string, o RetryJobOptions, options ...CallOption) (RetryJobResult, error) {
+	check, request := new(convert.Check), new(corvov1.RetryJobRequest)
+	request.JobId = jobID
+	request.AsNew = o.AsNew
+	request.SkipUndo = o.SkipUndo
+	response, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
+	return decodeRetryJobResult(response), err
+}
+
+// CancelJobOptions holds the options of [Client.Cancel].
+type CancelJobOptions struct {
+	// UndoAnyway rolls a workflow back although it has passed a point of no return. You need the permission
+	// `jobs:approve`.
+	UndoAnyway bool
+}
+
+// Cancel cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is
+// held for review has to be rejected instead, unless it is a workflow.
+//
+// A workflow starts no more steps. When its running functions and its children have ended, it runs its undos.
+// The request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of no return.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 //
 // Result: `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without
 // steps, `cancelling` means that the job is already cancelled and its worker has yet to find out. Without
-// `force`, a job with steps stays unfinished while its handler undoes the work of those steps.
-func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption) (CancelStatus, error) {
+// `force`, a job with steps stays unfinished until it has rolled back.
+func (c *Client) Cancel(ctx context.Context, jobID string, o CancelJobOptions, options ...CallOption) (CancelStatus, error) {
 	check, request := new(convert.Check), new(corvov1.CancelJobRequest)
 	request.JobId = jobID
+	request.UndoAnyway = o.UndoAnyway
 	response, err := checkedCall(ctx, c, check, c.rpc.job.CancelJob, request, options...)
 	return CancelStatus(response.GetStatus()), err
 }
@@ -404,6 +419,16 @@ func (g *Schedules) NextRuns(ctx context.Context, o NextRunsOptions) ([]time.Tim
 	request.Count = check.Int32("count", o.Count)
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.schedule.NextRuns, request)
 	return convert.MapList(response.GetRuns(), func(item *convert.Timestamp) time.Time { return convert.TimeOf(item) }), err
+}
+
+// RetryJobResult is the result of `Retry`.
+type RetryJobResult struct {
+	// HoldReason is why the job is held after the retry. The job runs only when that hold has ended, for example
+	// through `Approve`. The field is empty if the job is not held.
+	HoldReason string
+
+	// NewJobID is the ID of the new job, if you set `as_new`.
+	NewJobID string
 }
 
 // Dependency is a job that another job depends on.
@@ -691,6 +716,25 @@ type Artifact struct {
 	URL string
 }
 
+// Undoing is the step that an undo job reverses.
+type Undoing struct {
+	// JobID is the ID of the job that is rolling back.
+	JobID string
+
+	// Name is the step's full name.
+	Name string
+
+	// Key is the idempotency key with which the step's function ran.
+	Key string
+
+	// Completed is false if the step failed or was interrupted, in which case its action may or may not have
+	// happened.
+	Completed bool
+
+	// Result is the step's result, if it completed.
+	Result json.RawMessage
+}
+
 // JobBatch is the batch that contains a job, or that enqueued it as a callback.
 type JobBatch struct {
 	// ID is the ID of the batch.
@@ -878,15 +922,34 @@ type JobInfo struct {
 	// that still need a reviewer's approval, so that they apply again if you retry the job.
 	Holds []HoldInfo
 
-	// Cancelling is true if the job has been asked to cancel or is rolling back, and has yet to finish undoing its
-	// steps.
-	Cancelling bool
-
 	// IdempotencyKey is the job's idempotency key, if it has one.
 	IdempotencyKey string
 
 	// If the job is a batch's callback, that batch and its job counts.
 	CallbackOf *JobBatch
+
+	// ResultError is why the result of this completed job could not be stored, if it has none for that reason.
+	ResultError string
+
+	// Ending is the state that a workflow will have once its functions, children and undos have ended. It is set
+	// only from the moment that the workflow has begun to end.
+	Ending JobState
+
+	// UndoCount is how many undos the workflow has, including those that its completed children have handed over.
+	UndoCount int
+
+	// UndoneCount is how many of those undos have completed or were skipped.
+	UndoneCount int
+
+	// PointOfNoReturn is the name of the irreversible step, in this job or a descendant, that keeps the workflow
+	// from rolling back.
+	PointOfNoReturn string
+
+	// Undoing is the step that this job reverses, if it is an undo job.
+	Undoing *Undoing
+
+	// RetriedAs is the ID of the job that a retry with `as_new` has enqueued in place of this one.
+	RetriedAs string
 }
 
 // JobError is the error from one failed attempt.
@@ -917,6 +980,15 @@ type JobError struct {
 
 	// WorkerVersion is the version of the application that ran the attempt, if its worker reported one.
 	WorkerVersion string
+}
+
+func decodeRetryJobResult(message *corvov1.RetryJobResponse) (value RetryJobResult) {
+	if message == nil {
+		return value
+	}
+	value.HoldReason = message.GetHoldReason()
+	value.NewJobID = message.GetNewJobId()
+	return value
 }
 
 func decodeDependency(message *corvov1.JobDependency) (value Dependency) {
@@ -1065,6 +1137,18 @@ func decodeArtifact(message *corvov1.JobArtifact) (value Artifact) {
 	return value
 }
 
+func decodeUndoing(message *corvov1.Undoing) (value Undoing) {
+	if message == nil {
+		return value
+	}
+	value.JobID = message.GetJobId()
+	value.Name = message.GetName()
+	value.Key = message.GetKey()
+	value.Completed = message.GetCompleted()
+	value.Result = convert.RawJSON(message.GetResultJson())
+	return value
+}
+
 func decodeJobBatch(message *corvov1.JobBatch) (value JobBatch) {
 	if message == nil {
 		return value
@@ -1140,9 +1224,15 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.ParentStep = message.GetParentStep()
 	value.Suspended = message.GetSuspended()
 	value.Holds = convert.MapList(message.GetHolds(), func(item *corvov1.Hold) HoldInfo { return decodeHoldInfo(item) })
-	value.Cancelling = message.GetCancelling()
 	value.IdempotencyKey = message.GetIdempotencyKey()
 	value.CallbackOf = convert.DecodeIfSet(message.GetCallbackOf(), decodeJobBatch)
+	value.ResultError = message.GetResultError()
+	value.Ending = JobState(convert.EnumWord("JOB_STATE_", message.GetEnding()))
+	value.UndoCount = int(message.GetUndoCount())
+	value.UndoneCount = int(message.GetUndoneCount())
+	value.PointOfNoReturn = message.GetPointOfNoReturn()
+	value.Undoing = convert.DecodeIfSet(message.GetUndoing(), decodeUndoing)
+	value.RetriedAs = message.GetRetriedAs()
 	return value
 }
 
@@ -1192,6 +1282,17 @@ const (
 
 	// The job is waiting for its scheduled time, after which it becomes pending.
 	StateScheduled JobState = "scheduled"
+
+	// The workflow is waiting for one of its steps, such as a sleep, a signal or a child job, and occupies no
+	// worker.
+	StateWaiting JobState = "waiting"
+
+	// The workflow has given up or was cancelled. It is waiting for its children to stop and for its undo jobs.
+	StateRollingBack JobState = "rolling_back"
+
+	// The workflow cannot go on, and is waiting for a person to retry or cancel it. It keeps its steps and its
+	// children.
+	StateParked JobState = "parked"
 )
 
 // SequenceMode is what a new job does to the latest job of its sequence. A mode takes effect only if the latest
@@ -1316,22 +1417,29 @@ type StepKind string
 
 // The values of [StepKind].
 const (
-	// The step runs a function on the worker.
+	// Runs a function on the worker.
 	StepKindRun StepKind = "run"
 
-	// The step waits for a signal, another step or a deadline.
+	// Waits for the first of some signals and child jobs. It fails at its deadline.
 	StepKindWait StepKind = "wait"
 
-	// The step enqueues a child job and takes its result.
+	// Enqueues a child job and takes its result.
 	StepKindCall StepKind = "call"
 
-	// The step asks a person a question, and waits for the answer or a deadline.
+	// Asks a person a question. It fails if they reject it, or at its deadline.
 	StepKindQuestion StepKind = "question"
 
-	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's
-	// error, and is empty after a cancellation. From then on, the only steps that can start are undo functions,
-	// which are named `NAME~undo`.
-	StepKindRollback StepKind = "rollback"
+	// Completes at its deadline.
+	StepKindSleep StepKind = "sleep"
+
+	// Enqueues a child job and completes at once.
+	StepKindStart StepKind = "start"
+
+	// Marks the beginning of a group of branches, and completes at once.
+	StepKindGroup StepKind = "group"
+
+	// Records that `patched` has returned true, and completes at once.
+	StepKindPatch StepKind = "patch"
 )
 
 // StepState is the state of a step.
@@ -1339,16 +1447,17 @@ type StepState string
 
 // The values of [StepState].
 const (
-	// The step has started and has not finished.
+	// The step has started and has no outcome yet.
 	StepStateOpen StepState = "open"
 
-	// The step has finished without an error. This includes a wait that timed out and a question that was rejected.
+	// The step has a result.
 	StepStateCompleted StepState = "completed"
 
-	// The step has failed, and is not run again unless you retry the job.
+	// The step has failed. Only a retry of the job can open it again.
 	StepStateFailed StepState = "failed"
 
-	// The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
+	// The step was still open when its job began to end. A retry of the job opens it again, so a worker never sees
+	// this state in a job that it may continue.
 	StepStateCancelled StepState = "cancelled"
 )
 
@@ -1472,10 +1581,15 @@ const (
 	// A job was sent a signal.
 	EventTypeSignalled EventType = "signalled"
 
-	// Cancellation was requested for a job that has steps. The job finishes once its handler has had the chance to
-	// undo those steps.
+	// A workflow was asked to cancel. It is cancelled once it has rolled back.
 	EventTypeCancelling EventType = "cancelling"
 
 	// A deleted job was brought back from a backup. It can be in any state except `active`.
 	EventTypeUndeleted EventType = "undeleted"
+
+	// A workflow has begun to roll back.
+	EventTypeRollingBack EventType = "rolling_back"
+
+	// A workflow was parked, and is waiting for a person.
+	EventTypeParked EventType = "parked"
 )

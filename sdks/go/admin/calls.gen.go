@@ -507,7 +507,7 @@ func (c *Client) Events(ctx context.Context, o ListEventsOptions) (EventPage, er
 	request.Limit = check.Limit("limit", o.Limit, 1000)
 	request.Queues = o.Queues
 	request.JobIds = o.JobIDs
-	request.Types = convert.CheckedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap")
+	request.Types = convert.CheckedWords(check, "types", o.Types, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap")
 	response, err := checkedCall(ctx, c, check, c.rpc.event.ListEvents, request)
 	return decodeEventPage(response), err
 }
@@ -606,31 +606,23 @@ func (c *Client) Demand(ctx context.Context, queues []string, o DemandOptions) (
 
 // PreviewRetryOptions holds the options of [Client.PreviewRetry].
 type PreviewRetryOptions struct {
-	// FromStep previews a retry from this step.
+	// AsNew previews a retry as a new job.
+	AsNew bool
+
+	// FromStep previews a new job that starts at this step. It requires `AsNew`.
 	FromStep string
-
-	// FromStart previews a retry from the beginning.
-	FromStart bool
-
-	// KeepSteps previews a retry that keeps the results of all steps except the one in `FromStep`.
-	KeepSteps bool
-
-	// Force previews a retry that goes ahead although some of the job's work may not have been undone.
-	Force bool
 }
 
 // PreviewRetry lists the steps that `Retry` would run again with the same options, and the steps that it would
 // keep. It changes nothing. If the job's steps do not allow that retry, you get the error that `Retry` would
-// return. For a job that has not finished, the response is empty.
+// return.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
 func (c *Client) PreviewRetry(ctx context.Context, jobID string, o PreviewRetryOptions) (PreviewRetryResult, error) {
 	check, request := new(convert.Check), new(corvov1.PreviewRetryRequest)
 	request.JobId = jobID
+	request.AsNew = o.AsNew
 	request.FromStep = o.FromStep
-	request.FromStart = o.FromStart
-	request.KeepSteps = o.KeepSteps
-	request.Force = o.Force
 	response, err := checkedCall(ctx, c, check, c.rpc.step.PreviewRetry, request)
 	return decodePreviewRetryResult(response), err
 }
@@ -1726,7 +1718,7 @@ func (g *Webhooks) Set(ctx context.Context, url string, o WebhookOptions, option
 	check, request := new(convert.Check), new(corvov1.SetWebhookRequest)
 	request.Url = url
 	request.Id = convert.NotEmptyText(check, "id", o.ID)
-	request.Events = convert.CheckedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*")
+	request.Events = convert.CheckedWords(check, "events", o.Events, "enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap", "*")
 	request.Secret = o.Secret
 	request.Enabled = o.Enabled
 	request.RetryLimit = check.Int32("retry_limit", o.RetryLimit)
@@ -4055,11 +4047,8 @@ type PreviewedStep struct {
 	// State is the step's state before the retry.
 	State corvo.StepState
 
-	// NewKey is true if the step's function gets a new idempotency key, so that other services perform its action a
-	// second time. The retry gives a new key to a completed function that runs again. It can also give one to a
-	// failed or cancelled function, if the handler went on to further steps afterwards. For a step that started a
-	// child job, this field is true if the retry starts a new child, and false if the same child resumes.
-	NewKey bool
+	// Undone is true if the step's undo has completed.
+	Undone bool
 }
 
 // WebhookInfo is a webhook with its settings and delivery statistics.
@@ -4816,7 +4805,7 @@ func decodeServerInfo(message *corvov1.GetServerInfoResponse) (value ServerInfo)
 func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilter {
 	message := new(corvov1.SearchFilter)
 	message.Queue = convert.NotEmptyText(check, "queue", value.Queue)
-	message.State = convert.MapList(convert.CheckedWords(check, "state", convert.NotEmptyList(check, "state", value.States), "pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"), func(item corvo.JobState) string { return string(item) })
+	message.State = convert.MapList(convert.CheckedWords(check, "state", convert.NotEmptyList(check, "state", value.States), "pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"), func(item corvo.JobState) string { return string(item) })
 	message.Priority = string(convert.CheckedWord(check, "priority", convert.NotEmptyText(check, "priority", value.Priority), "critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"))
 	message.Tags = convert.NotEmptyMap(check, "tags", value.Tags)
 	message.PayloadContains = convert.NotEmptyText(check, "payload_contains", value.PayloadContains)
@@ -5470,7 +5459,7 @@ func decodePreviewedStep(message *corvov1.PreviewedStep) (value PreviewedStep) {
 	value.Name = message.GetName()
 	value.Kind = corvo.StepKind(convert.EnumWord("STEP_KIND_", message.GetKind()))
 	value.State = corvo.StepState(convert.EnumWord("STEP_STATE_", message.GetState()))
-	value.NewKey = message.GetNewKey()
+	value.Undone = message.GetUndone()
 	return value
 }
 

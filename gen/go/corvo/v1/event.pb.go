@@ -109,11 +109,14 @@ const (
 	EventType_EVENT_TYPE_RESUMED EventType = 36
 	// A job was sent a signal.
 	EventType_EVENT_TYPE_SIGNALLED EventType = 37
-	// Cancellation was requested for a job that has steps. The job finishes once its handler has had the chance to undo
-	// those steps.
+	// A workflow was asked to cancel. It is cancelled once it has rolled back.
 	EventType_EVENT_TYPE_CANCELLING EventType = 38
 	// A deleted job was brought back from a backup. It can be in any state except `active`.
 	EventType_EVENT_TYPE_UNDELETED EventType = 39
+	// A workflow has begun to roll back.
+	EventType_EVENT_TYPE_ROLLING_BACK EventType = 40
+	// A workflow was parked, and is waiting for a person.
+	EventType_EVENT_TYPE_PARKED EventType = 41
 )
 
 // Enum value maps for EventType.
@@ -159,6 +162,8 @@ var (
 		37: "EVENT_TYPE_SIGNALLED",
 		38: "EVENT_TYPE_CANCELLING",
 		39: "EVENT_TYPE_UNDELETED",
+		40: "EVENT_TYPE_ROLLING_BACK",
+		41: "EVENT_TYPE_PARKED",
 	}
 	EventType_value = map[string]int32{
 		"EVENT_TYPE_UNSPECIFIED":          0,
@@ -201,6 +206,8 @@ var (
 		"EVENT_TYPE_SIGNALLED":            37,
 		"EVENT_TYPE_CANCELLING":           38,
 		"EVENT_TYPE_UNDELETED":            39,
+		"EVENT_TYPE_ROLLING_BACK":         40,
+		"EVENT_TYPE_PARKED":               41,
 	}
 )
 
@@ -426,7 +433,7 @@ const file_corvo_v1_event_proto_rawDesc = "" +
 	"\x0enext_after_seq\x18\x02 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\fnextAfterSeq\x12#\n" +
 	"\tfirst_seq\x18\x03 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\bfirstSeq\x12!\n" +
 	"\blast_seq\x18\x04 \x01(\x04B\x06\x8a\xb5\x18\x02\x18\x01R\alastSeq\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xb3\b\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex*\xe7\b\n" +
 	"\tEventType\x12\x1a\n" +
 	"\x16EVENT_TYPE_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13EVENT_TYPE_ENQUEUED\x10\x01\x12\x16\n" +
@@ -468,7 +475,9 @@ const file_corvo_v1_event_proto_rawDesc = "" +
 	"\x12EVENT_TYPE_RESUMED\x10$\x12\x18\n" +
 	"\x14EVENT_TYPE_SIGNALLED\x10%\x12\x19\n" +
 	"\x15EVENT_TYPE_CANCELLING\x10&\x12\x18\n" +
-	"\x14EVENT_TYPE_UNDELETED\x10'2\x94\x01\n" +
+	"\x14EVENT_TYPE_UNDELETED\x10'\x12\x1b\n" +
+	"\x17EVENT_TYPE_ROLLING_BACK\x10(\x12\x15\n" +
+	"\x11EVENT_TYPE_PARKED\x10)2\x94\x01\n" +
 	"\fEventService\x12\x83\x01\n" +
 	"\n" +
 	"ListEvents\x12\x1b.corvo.v1.ListEventsRequest\x1a\x1c.corvo.v1.ListEventsResponse\":\xa2\xb5\x18\x15\n" +

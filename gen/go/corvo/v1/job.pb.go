@@ -50,31 +50,43 @@ const (
 	JobState_JOB_STATE_CANCELLED JobState = 7
 	// The job is waiting for its scheduled time, after which it becomes pending.
 	JobState_JOB_STATE_SCHEDULED JobState = 8
+	// The workflow is waiting for one of its steps, such as a sleep, a signal or a child job, and occupies no worker.
+	JobState_JOB_STATE_WAITING JobState = 9
+	// The workflow has given up or was cancelled. It is waiting for its children to stop and for its undo jobs.
+	JobState_JOB_STATE_ROLLING_BACK JobState = 10
+	// The workflow cannot go on, and is waiting for a person to retry or cancel it. It keeps its steps and its children.
+	JobState_JOB_STATE_PARKED JobState = 11
 )
 
 // Enum value maps for JobState.
 var (
 	JobState_name = map[int32]string{
-		0: "JOB_STATE_UNSPECIFIED",
-		1: "JOB_STATE_PENDING",
-		2: "JOB_STATE_ACTIVE",
-		3: "JOB_STATE_HELD",
-		4: "JOB_STATE_COMPLETED",
-		5: "JOB_STATE_RETRYING",
-		6: "JOB_STATE_DEAD",
-		7: "JOB_STATE_CANCELLED",
-		8: "JOB_STATE_SCHEDULED",
+		0:  "JOB_STATE_UNSPECIFIED",
+		1:  "JOB_STATE_PENDING",
+		2:  "JOB_STATE_ACTIVE",
+		3:  "JOB_STATE_HELD",
+		4:  "JOB_STATE_COMPLETED",
+		5:  "JOB_STATE_RETRYING",
+		6:  "JOB_STATE_DEAD",
+		7:  "JOB_STATE_CANCELLED",
+		8:  "JOB_STATE_SCHEDULED",
+		9:  "JOB_STATE_WAITING",
+		10: "JOB_STATE_ROLLING_BACK",
+		11: "JOB_STATE_PARKED",
 	}
 	JobState_value = map[string]int32{
-		"JOB_STATE_UNSPECIFIED": 0,
-		"JOB_STATE_PENDING":     1,
-		"JOB_STATE_ACTIVE":      2,
-		"JOB_STATE_HELD":        3,
-		"JOB_STATE_COMPLETED":   4,
-		"JOB_STATE_RETRYING":    5,
-		"JOB_STATE_DEAD":        6,
-		"JOB_STATE_CANCELLED":   7,
-		"JOB_STATE_SCHEDULED":   8,
+		"JOB_STATE_UNSPECIFIED":  0,
+		"JOB_STATE_PENDING":      1,
+		"JOB_STATE_ACTIVE":       2,
+		"JOB_STATE_HELD":         3,
+		"JOB_STATE_COMPLETED":    4,
+		"JOB_STATE_RETRYING":     5,
+		"JOB_STATE_DEAD":         6,
+		"JOB_STATE_CANCELLED":    7,
+		"JOB_STATE_SCHEDULED":    8,
+		"JOB_STATE_WAITING":      9,
+		"JOB_STATE_ROLLING_BACK": 10,
+		"JOB_STATE_PARKED":       11,
 	}
 )
 
@@ -333,12 +345,25 @@ type Job struct {
 	// The job's holds, newest first, except that a question comes last. A finished job keeps the holds that still need a
 	// reviewer's approval, so that they apply again if you retry the job.
 	Holds []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
-	// True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps.
-	Cancelling bool `protobuf:"varint,164,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
 	// The job's idempotency key, if it has one.
 	IdempotencyKey string `protobuf:"bytes,170,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// If the job is a batch's callback, that batch and its job counts.
-	CallbackOf    *JobBatch `protobuf:"bytes,171,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
+	CallbackOf *JobBatch `protobuf:"bytes,171,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
+	// Why the result of this completed job could not be stored, if it has none for that reason.
+	ResultError string `protobuf:"bytes,172,opt,name=result_error,json=resultError,proto3" json:"result_error,omitempty"`
+	// The state that a workflow will have once its functions, children and undos have ended. It is set only from the
+	// moment that the workflow has begun to end.
+	Ending JobState `protobuf:"varint,164,opt,name=ending,proto3,enum=corvo.v1.JobState" json:"ending,omitempty"`
+	// How many undos the workflow has, including those that its completed children have handed over.
+	UndoCount uint32 `protobuf:"varint,165,opt,name=undo_count,json=undoCount,proto3" json:"undo_count,omitempty"`
+	// How many of those undos have completed or were skipped.
+	UndoneCount uint32 `protobuf:"varint,166,opt,name=undone_count,json=undoneCount,proto3" json:"undone_count,omitempty"`
+	// The name of the irreversible step, in this job or a descendant, that keeps the workflow from rolling back.
+	PointOfNoReturn string `protobuf:"bytes,167,opt,name=point_of_no_return,json=pointOfNoReturn,proto3" json:"point_of_no_return,omitempty"`
+	// The step that this job reverses, if it is an undo job.
+	Undoing *Undoing `protobuf:"bytes,168,opt,name=undoing,proto3" json:"undoing,omitempty"`
+	// The ID of the job that a retry with `as_new` has enqueued in place of this one.
+	RetriedAs     string `protobuf:"bytes,169,opt,name=retried_as,json=retriedAs,proto3" json:"retried_as,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -730,13 +755,6 @@ func (x *Job) GetHolds() []*Hold {
 	return nil
 }
 
-func (x *Job) GetCancelling() bool {
-	if x != nil {
-		return x.Cancelling
-	}
-	return false
-}
-
 func (x *Job) GetIdempotencyKey() string {
 	if x != nil {
 		return x.IdempotencyKey
@@ -749,6 +767,55 @@ func (x *Job) GetCallbackOf() *JobBatch {
 		return x.CallbackOf
 	}
 	return nil
+}
+
+func (x *Job) GetResultError() string {
+	if x != nil {
+		return x.ResultError
+	}
+	return ""
+}
+
+func (x *Job) GetEnding() JobState {
+	if x != nil {
+		return x.Ending
+	}
+	return JobState_JOB_STATE_UNSPECIFIED
+}
+
+func (x *Job) GetUndoCount() uint32 {
+	if x != nil {
+		return x.UndoCount
+	}
+	return 0
+}
+
+func (x *Job) GetUndoneCount() uint32 {
+	if x != nil {
+		return x.UndoneCount
+	}
+	return 0
+}
+
+func (x *Job) GetPointOfNoReturn() string {
+	if x != nil {
+		return x.PointOfNoReturn
+	}
+	return ""
+}
+
+func (x *Job) GetUndoing() *Undoing {
+	if x != nil {
+		return x.Undoing
+	}
+	return nil
+}
+
+func (x *Job) GetRetriedAs() string {
+	if x != nil {
+		return x.RetriedAs
+	}
+	return ""
 }
 
 // A job that another job depends on.
@@ -1071,34 +1138,18 @@ type RetryJobRequest struct {
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
-	// Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-	// it. The removed steps get new idempotency keys by the same rule as with `from_start`. You need `force` if a removed
-	// step may have undone a step that is kept, for example if the retry removes a refund and keeps the charge. By
-	// default, a job continues after its completed steps. Such a plain retry fails with `WRONG_STATE` if a job with steps
-	// has completed or has finished rolling back. It can also fail if the handler ran further steps after a failure or
-	// cancellation, because those steps may have undone earlier work.
-	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
-	// Runs a finished job again from the beginning, by removing all of its steps. A step whose function has completed
-	// gets a new idempotency key, so other services perform its action again. A step whose function failed or was
-	// cancelled gets a new key if the handler went on to further steps afterwards.
-	FromStart bool `protobuf:"varint,121,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
-	// Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and later steps
-	// do not. If the named step started a child job and has not completed, the same child resumes and no new child
-	// starts. Without `from_step`, the job continues after its recorded steps. It does so even if it has completed, or if
-	// its handler ran further steps after a failure or cancellation. You need the permission `jobs:approve`, because the
-	// steps that are kept may rely on a result that the retry changes.
-	KeepSteps bool `protobuf:"varint,122,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
-	// Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
-	// that work is repeated. For example, a card whose refund failed can be charged again. Without `from_start` or
-	// `from_step`, `force` continues a rollback that has stopped because child jobs did not undo their steps. The steps
-	// that started those children are not undone either. Set `force` only if nothing is left to undo, or if you have
-	// undone it in another way. If you combine `force` with `from_step`, you must also be sure that none of the steps
-	// that the retry keeps was undone. You need the permission `jobs:approve`.
-	Force bool `protobuf:"varint,124,opt,name=force,proto3" json:"force,omitempty"`
 	// Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
 	// `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
 	// `active`, a running job is taken from its worker, and can start again before its handler has stopped.
-	IfState       []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
+	IfState []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
+	// Enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act again. The
+	// old job then points to the new one, and cannot be retried any more. You need the permission `jobs:approve`.
+	AsNew bool `protobuf:"varint,121,opt,name=as_new,json=asNew,proto3" json:"as_new,omitempty"`
+	// Gives the new job the results, undos and points of no return of the steps before this one. It requires `as_new`,
+	// must name a step outside of groups, and is rejected if one of those earlier steps was undone.
+	FromStep string `protobuf:"bytes,120,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
+	// Gives up the undo that has parked the job, and continues the rollback. You need the permission `jobs:approve`.
+	SkipUndo      bool `protobuf:"varint,122,opt,name=skip_undo,json=skipUndo,proto3" json:"skip_undo,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1154,6 +1205,20 @@ func (x *RetryJobRequest) GetValidateOnly() bool {
 	return false
 }
 
+func (x *RetryJobRequest) GetIfState() []string {
+	if x != nil {
+		return x.IfState
+	}
+	return nil
+}
+
+func (x *RetryJobRequest) GetAsNew() bool {
+	if x != nil {
+		return x.AsNew
+	}
+	return false
+}
+
 func (x *RetryJobRequest) GetFromStep() string {
 	if x != nil {
 		return x.FromStep
@@ -1161,32 +1226,11 @@ func (x *RetryJobRequest) GetFromStep() string {
 	return ""
 }
 
-func (x *RetryJobRequest) GetFromStart() bool {
+func (x *RetryJobRequest) GetSkipUndo() bool {
 	if x != nil {
-		return x.FromStart
+		return x.SkipUndo
 	}
 	return false
-}
-
-func (x *RetryJobRequest) GetKeepSteps() bool {
-	if x != nil {
-		return x.KeepSteps
-	}
-	return false
-}
-
-func (x *RetryJobRequest) GetForce() bool {
-	if x != nil {
-		return x.Force
-	}
-	return false
-}
-
-func (x *RetryJobRequest) GetIfState() []string {
-	if x != nil {
-		return x.IfState
-	}
-	return nil
 }
 
 // The result of `RetryJob`.
@@ -1199,6 +1243,8 @@ type RetryJobResponse struct {
 	HoldReason string `protobuf:"bytes,2,opt,name=hold_reason,json=holdReason,proto3" json:"hold_reason,omitempty"`
 	// The ID of the job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
+	// The ID of the new job, if you set `as_new`.
+	NewJobId      string `protobuf:"bytes,3,opt,name=new_job_id,json=newJobId,proto3" json:"new_job_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1254,6 +1300,13 @@ func (x *RetryJobResponse) GetResolvedJobId() string {
 	return ""
 }
 
+func (x *RetryJobResponse) GetNewJobId() string {
+	if x != nil {
+		return x.NewJobId
+	}
+	return ""
+}
+
 // The parameters of `CancelJob`.
 type CancelJobRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1269,9 +1322,10 @@ type CancelJobRequest struct {
 	// An explanation of why you are making the change. It is recorded in the audit log, and its first 256 bytes appear as
 	// the reason in the job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
-	// Immediately stops a job that has steps, along with its children. By default its handler receives the cancellation
-	// first, so that it can undo its steps.
-	Force         bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
+	// Stops a workflow and its children immediately, and leaves their work in place. No undo runs.
+	Force bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
+	// Rolls a workflow back although it has passed a point of no return. You need the permission `jobs:approve`.
+	UndoAnyway    bool `protobuf:"varint,160,opt,name=undo_anyway,json=undoAnyway,proto3" json:"undo_anyway,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1341,12 +1395,19 @@ func (x *CancelJobRequest) GetForce() bool {
 	return false
 }
 
+func (x *CancelJobRequest) GetUndoAnyway() bool {
+	if x != nil {
+		return x.UndoAnyway
+	}
+	return false
+}
+
 // The result of `CancelJob`.
 type CancelJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
 	// `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
-	// with steps stays unfinished while its handler undoes the work of those steps.
+	// with steps stays unfinished until it has rolled back.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// The ID of the job, if the request identified it by a key.
 	ResolvedJobId string `protobuf:"bytes,193,opt,name=resolved_job_id,json=resolvedJobId,proto3" json:"resolved_job_id,omitempty"`
@@ -1699,7 +1760,7 @@ type RejectJobRequest struct {
 	// Sends the job back to its queue with a fresh set of attempts, instead of moving it to the `dead` state. You must
 	// also set at least one of `payload`, `checkpoint` and `note`. You need the permission `jobs:approve`.
 	Revise bool `protobuf:"varint,120,opt,name=revise,proto3" json:"revise,omitempty"`
-	// A replacement payload, as JSON. It requires `revise`. If you omit it, the job keeps its payload.
+	// A replacement payload, as JSON. It requires `revise`, and is rejected for a workflow.
 	PayloadJson string `protobuf:"bytes,121,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
 	// A replacement checkpoint, as JSON. It requires `revise`. If you omit it, the job keeps its
 	// checkpoint.
@@ -1710,17 +1771,7 @@ type RejectJobRequest struct {
 	// The ID of the hold or question that you are deciding on. The request fails with `STALE_HOLD` if the job no longer
 	// has that hold. This field is required to say no to a question that one of the job's steps has asked. It is also
 	// required if you identify the job by its key. In other cases, the default is the first of the job's `holds`.
-	HoldId string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
-	// Runs the revised job again from this step, by removing the step's record and the records of all steps that followed
-	// it. It requires `revise`.
-	FromStep string `protobuf:"bytes,126,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
-	// Runs the revised job again from the beginning, by removing all of its steps. It requires `revise`.
-	FromStart bool `protobuf:"varint,127,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
-	// Keeps the results of the job's steps when you revise it. Those results were computed before you replaced the
-	// payload or checkpoint. If you replace the payload or checkpoint of a job with steps, you must set this field,
-	// `from_step` or `from_start`. Whichever you choose, any step that has asked a person a question asks it again. This
-	// field requires `revise`.
-	KeepSteps     bool `protobuf:"varint,128,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
+	HoldId        string `protobuf:"bytes,125,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1809,27 +1860,6 @@ func (x *RejectJobRequest) GetHoldId() string {
 		return x.HoldId
 	}
 	return ""
-}
-
-func (x *RejectJobRequest) GetFromStep() string {
-	if x != nil {
-		return x.FromStep
-	}
-	return ""
-}
-
-func (x *RejectJobRequest) GetFromStart() bool {
-	if x != nil {
-		return x.FromStart
-	}
-	return false
-}
-
-func (x *RejectJobRequest) GetKeepSteps() bool {
-	if x != nil {
-		return x.KeepSteps
-	}
-	return false
 }
 
 // The result of `RejectJob`.
@@ -2039,7 +2069,9 @@ type DeleteJobRequest struct {
 	RequestId string `protobuf:"bytes,110,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// Checks the request without executing it. You get the error that the real request would return, or an empty response
 	// if it would succeed.
-	ValidateOnly  bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
+	// Deletes an unfinished workflow although it has undos, which then never run.
+	Force         bool `protobuf:"varint,159,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2091,6 +2123,13 @@ func (x *DeleteJobRequest) GetRequestId() string {
 func (x *DeleteJobRequest) GetValidateOnly() bool {
 	if x != nil {
 		return x.ValidateOnly
+	}
+	return false
+}
+
+func (x *DeleteJobRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
 	}
 	return false
 }
@@ -2420,7 +2459,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\x9c\x12\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\x94\x14\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2486,13 +2525,19 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\vparent_step\x18\xa1\x01 \x01(\tR\n" +
 	"parentStep\x12\x1d\n" +
 	"\tsuspended\x18\xa2\x01 \x01(\bR\tsuspended\x12%\n" +
-	"\x05holds\x18\xa3\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12\x1f\n" +
-	"\n" +
-	"cancelling\x18\xa4\x01 \x01(\bR\n" +
-	"cancelling\x12(\n" +
+	"\x05holds\x18\xa3\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12(\n" +
 	"\x0fidempotency_key\x18\xaa\x01 \x01(\tR\x0eidempotencyKey\x124\n" +
 	"\vcallback_of\x18\xab\x01 \x01(\v2\x12.corvo.v1.JobBatchR\n" +
-	"callbackOfB\r\n" +
+	"callbackOf\x12\"\n" +
+	"\fresult_error\x18\xac\x01 \x01(\tR\vresultError\x12+\n" +
+	"\x06ending\x18\xa4\x01 \x01(\x0e2\x12.corvo.v1.JobStateR\x06ending\x12\x1e\n" +
+	"\n" +
+	"undo_count\x18\xa5\x01 \x01(\rR\tundoCount\x12\"\n" +
+	"\fundone_count\x18\xa6\x01 \x01(\rR\vundoneCount\x12,\n" +
+	"\x12point_of_no_return\x18\xa7\x01 \x01(\tR\x0fpointOfNoReturn\x12,\n" +
+	"\aundoing\x18\xa8\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing\x12&\n" +
+	"\n" +
+	"retried_as\x18\xa9\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\tretriedAsB\r\n" +
 	"\v_chain_step\"\x80\x01\n" +
 	"\rJobDependency\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x05jobId\x12\x1c\n" +
@@ -2511,32 +2556,33 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x13BulkGetJobsResponse\x12)\n" +
 	"\x04jobs\x18\x01 \x03(\v2\r.corvo.v1.JobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12$\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x81\x03\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x85\x03\n" +
 	"\x0fRetryJobRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12'\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x9c\x01\n" +
+	"\bif_state\x18} \x03(\tB\x80\x01\x8a\xb5\x18|h\x10\xa2\x01tX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\x8a\x01\awaiting\x8a\x01\frolling_back\x8a\x01\x06parked\xe8\x01\x01R\aifState\x12\x15\n" +
+	"\x06as_new\x18y \x01(\bR\x05asNew\x12'\n" +
 	"\tfrom_step\x18x \x01(\tB\n" +
-	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\bfromStep\x12\x1d\n" +
-	"\n" +
-	"from_start\x18y \x01(\bR\tfromStart\x12\x1d\n" +
-	"\n" +
-	"keep_steps\x18z \x01(\bR\tkeepSteps\x12\x14\n" +
-	"\x05force\x18| \x01(\bR\x05force\x12y\n" +
-	"\bif_state\x18} \x03(\tB^\x8a\xb5\x18Zh\x10\xa2\x01RX\x01\x8a\x01\apending\x8a\x01\x06active\x8a\x01\x04held\x8a\x01\tcompleted\x8a\x01\bretrying\x8a\x01\x04dead\x8a\x01\tcancelled\x8a\x01\tscheduled\xe8\x01\x01R\aifState:\x06\x9a\xb5\x18\x02\b\x01\"\x84\x01\n" +
+	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\bfromStep\x12\x1b\n" +
+	"\tskip_undo\x18z \x01(\bR\bskipUndo:\x06\x9a\xb5\x18\x02\b\x01\"\xaa\x01\n" +
 	"\x10RetryJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x1f\n" +
 	"\vhold_reason\x18\x02 \x01(\tR\n" +
 	"holdReason\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId:\x06\x9a\xb5\x18\x02\b\x01\"\xc0\x01\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\x12$\n" +
+	"\n" +
+	"new_job_id\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02@\x03R\bnewJobId:\x06\x9a\xb5\x18\x02\b\x01\"\xe2\x01\n" +
 	"\x10CancelJobRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x1d\n" +
 	"\x04note\x18{ \x01(\tB\t\x8a\xb5\x18\x05@\x01`\x80 R\x04note\x12\x15\n" +
-	"\x05force\x18\x9f\x01 \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
+	"\x05force\x18\x9f\x01 \x01(\bR\x05force\x12 \n" +
+	"\vundo_anyway\x18\xa0\x01 \x01(\bR\n" +
+	"undoAnyway:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
 	"\x11CancelJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
 	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x9f\x01\n" +
@@ -2559,7 +2605,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x12ApproveJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
 	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xb3\x03\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xcb\x02\n" +
 	"\x10RejectJobRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
@@ -2569,13 +2615,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\fpayload_json\x18y \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\vpayloadJson\x124\n" +
 	"\x0fcheckpoint_json\x18z \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12\x1b\n" +
 	"\x04note\x18{ \x01(\tB\a\x8a\xb5\x18\x03`\x80 R\x04note\x12$\n" +
-	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId\x12'\n" +
-	"\tfrom_step\x18~ \x01(\tB\n" +
-	"\x8a\xb5\x18\x06`\xff\x01\xe8\x01\x01R\bfromStep\x12\x1d\n" +
-	"\n" +
-	"from_start\x18\x7f \x01(\bR\tfromStart\x12\x1e\n" +
-	"\n" +
-	"keep_steps\x18\x80\x01 \x01(\bR\tkeepSteps:\x06\x9a\xb5\x18\x02\b\x01\"\x80\x01\n" +
+	"\ahold_id\x18} \x01(\tB\v\x8a\xb5\x18\a@\x01`@\xe8\x01\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"\x80\x01\n" +
 	"\x11RejectJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\"\n" +
 	"\bdecision\x18d \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\bdecision\x12'\n" +
@@ -2588,12 +2628,13 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"Z\n" +
 	"\x0fMoveJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x8a\x01\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\xa1\x01\n" +
 	"\x10DeleteJobRequest\x12 \n" +
 	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12&\n" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x15\n" +
+	"\x05force\x18\x9f\x01 \x01(\bR\x05force:\x06\x9a\xb5\x18\x02\b\x01\"\\\n" +
 	"\x11DeleteJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
 	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId\"\x83\x01\n" +
@@ -2613,7 +2654,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"d\n" +
 	"\x19ChangeJobPriorityResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId*\xdd\x01\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId*\xa6\x02\n" +
 	"\bJobState\x12\x19\n" +
 	"\x15JOB_STATE_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11JOB_STATE_PENDING\x10\x01\x12\x14\n" +
@@ -2623,7 +2664,11 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x12JOB_STATE_RETRYING\x10\x05\x12\x12\n" +
 	"\x0eJOB_STATE_DEAD\x10\x06\x12\x17\n" +
 	"\x13JOB_STATE_CANCELLED\x10\a\x12\x17\n" +
-	"\x13JOB_STATE_SCHEDULED\x10\b2\xae\x0e\n" +
+	"\x13JOB_STATE_SCHEDULED\x10\b\x12\x15\n" +
+	"\x11JOB_STATE_WAITING\x10\t\x12\x1a\n" +
+	"\x16JOB_STATE_ROLLING_BACK\x10\n" +
+	"\x12\x14\n" +
+	"\x10JOB_STATE_PARKED\x10\v2\xae\x0e\n" +
 	"\n" +
 	"JobService\x12v\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"9\xa2\xb5\x18\x10\n" +
@@ -2703,6 +2748,7 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*Flow)(nil),                      // 29: corvo.v1.Flow
 	(*Hold)(nil),                      // 30: corvo.v1.Hold
 	(*JobBatch)(nil),                  // 31: corvo.v1.JobBatch
+	(*Undoing)(nil),                   // 32: corvo.v1.Undoing
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
 	26, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
@@ -2724,35 +2770,37 @@ var file_corvo_v1_job_proto_depIdxs = []int32{
 	29, // 16: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
 	30, // 17: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
 	31, // 18: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
-	2,  // 19: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	2,  // 20: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	4,  // 21: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	6,  // 22: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	8,  // 23: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	10, // 24: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	12, // 25: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	14, // 26: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	16, // 27: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	18, // 28: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	22, // 29: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	24, // 30: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	20, // 31: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	5,  // 32: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	7,  // 33: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	9,  // 34: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	11, // 35: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	13, // 36: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	15, // 37: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	17, // 38: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	19, // 39: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	23, // 40: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	25, // 41: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	21, // 42: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	32, // [32:43] is the sub-list for method output_type
-	21, // [21:32] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	0,  // 19: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
+	32, // 20: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
+	2,  // 21: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
+	2,  // 22: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	4,  // 23: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	6,  // 24: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	8,  // 25: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	10, // 26: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	12, // 27: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	14, // 28: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	16, // 29: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	18, // 30: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	22, // 31: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	24, // 32: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	20, // 33: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	5,  // 34: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	7,  // 35: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	9,  // 36: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	11, // 37: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	13, // 38: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	15, // 39: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	17, // 40: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	19, // 41: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	23, // 42: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	25, // 43: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	21, // 44: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	34, // [34:45] is the sub-list for method output_type
+	23, // [23:34] is the sub-list for method input_type
+	23, // [23:23] is the sub-list for extension type_name
+	23, // [23:23] is the sub-list for extension extendee
+	0,  // [0:23] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }

@@ -248,12 +248,7 @@ type OutputChunk struct {
 	// already stored.
 	Offset uint32 `protobuf:"varint,3,opt,name=offset,proto3" json:"offset,omitempty"`
 	// The entries to append.
-	Entries []*OutputEntry `protobuf:"bytes,4,rep,name=entries,proto3" json:"entries,omitempty"`
-	// A string of your choice that marks how far the handler's output has come, such as a count of entries. It covers the
-	// text and data written outside of steps, up to the end of this chunk. Corvo returns the string unchanged as
-	// `output_position` when the job is fetched. The worker can then avoid sending the same output twice when the handler
-	// runs again.
-	Position      string `protobuf:"bytes,5,opt,name=position,proto3" json:"position,omitempty"`
+	Entries       []*OutputEntry `protobuf:"bytes,4,rep,name=entries,proto3" json:"entries,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -314,13 +309,6 @@ func (x *OutputChunk) GetEntries() []*OutputEntry {
 		return x.Entries
 	}
 	return nil
-}
-
-func (x *OutputChunk) GetPosition() string {
-	if x != nil {
-		return x.Position
-	}
-	return ""
 }
 
 // The parameters of `AppendOutput`.
@@ -757,13 +745,12 @@ const file_corvo_v1_output_proto_rawDesc = "" +
 	"\x05reset\x18\t \x01(\bR\x05reset\x12\x14\n" +
 	"\x05state\x18\n" +
 	" \x01(\tR\x05state\x12\x1f\n" +
-	"\ahold_id\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"\xba\x01\n" +
+	"\ahold_id\x18\v \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId:\x06\x9a\xb5\x18\x02\b\x01\"\x96\x01\n" +
 	"\vOutputChunk\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n" +
 	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x16\n" +
 	"\x06offset\x18\x03 \x01(\rR\x06offset\x12:\n" +
-	"\aentries\x18\x04 \x03(\v2\x15.corvo.v1.OutputEntryB\t\x8a\xb5\x18\x05X\x01h\x90NR\aentries\x12\"\n" +
-	"\bposition\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02`@R\bposition\"w\n" +
+	"\aentries\x18\x04 \x03(\v2\x15.corvo.v1.OutputEntryB\t\x8a\xb5\x18\x05X\x01h\x90NR\aentries\"w\n" +
 	"\x13AppendOutputRequest\x12:\n" +
 	"\x06chunks\x18\x01 \x03(\v2\x15.corvo.v1.OutputChunkB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\x06chunks\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"?\n" +

@@ -32,18 +32,22 @@ type StepKind int32
 const (
 	// The default value, which the server never returns.
 	StepKind_STEP_KIND_UNSPECIFIED StepKind = 0
-	// The step runs a function on the worker.
+	// Runs a function on the worker.
 	StepKind_STEP_KIND_RUN StepKind = 1
-	// The step waits for a signal, another step or a deadline.
+	// Waits for the first of some signals and child jobs. It fails at its deadline.
 	StepKind_STEP_KIND_WAIT StepKind = 2
-	// The step enqueues a child job and takes its result.
+	// Enqueues a child job and takes its result.
 	StepKind_STEP_KIND_CALL StepKind = 3
-	// The step asks a person a question, and waits for the answer or a deadline.
+	// Asks a person a question. It fails if they reject it, or at its deadline.
 	StepKind_STEP_KIND_QUESTION StepKind = 4
-	// The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's error,
-	// and is empty after a cancellation. From then on, the only steps that can start are undo functions, which are named
-	// `NAME~undo`.
-	StepKind_STEP_KIND_ROLLBACK StepKind = 5
+	// Completes at its deadline.
+	StepKind_STEP_KIND_SLEEP StepKind = 5
+	// Enqueues a child job and completes at once.
+	StepKind_STEP_KIND_START StepKind = 6
+	// Marks the beginning of a group of branches, and completes at once.
+	StepKind_STEP_KIND_GROUP StepKind = 7
+	// Records that `patched` has returned true, and completes at once.
+	StepKind_STEP_KIND_PATCH StepKind = 8
 )
 
 // Enum value maps for StepKind.
@@ -54,7 +58,10 @@ var (
 		2: "STEP_KIND_WAIT",
 		3: "STEP_KIND_CALL",
 		4: "STEP_KIND_QUESTION",
-		5: "STEP_KIND_ROLLBACK",
+		5: "STEP_KIND_SLEEP",
+		6: "STEP_KIND_START",
+		7: "STEP_KIND_GROUP",
+		8: "STEP_KIND_PATCH",
 	}
 	StepKind_value = map[string]int32{
 		"STEP_KIND_UNSPECIFIED": 0,
@@ -62,7 +69,10 @@ var (
 		"STEP_KIND_WAIT":        2,
 		"STEP_KIND_CALL":        3,
 		"STEP_KIND_QUESTION":    4,
-		"STEP_KIND_ROLLBACK":    5,
+		"STEP_KIND_SLEEP":       5,
+		"STEP_KIND_START":       6,
+		"STEP_KIND_GROUP":       7,
+		"STEP_KIND_PATCH":       8,
 	}
 )
 
@@ -99,13 +109,14 @@ type StepState int32
 const (
 	// The default value, which the server never returns.
 	StepState_STEP_STATE_UNSPECIFIED StepState = 0
-	// The step has started and has not finished.
+	// The step has started and has no outcome yet.
 	StepState_STEP_STATE_OPEN StepState = 1
-	// The step has finished without an error. This includes a wait that timed out and a question that was rejected.
+	// The step has a result.
 	StepState_STEP_STATE_COMPLETED StepState = 2
-	// The step has failed, and is not run again unless you retry the job.
+	// The step has failed. Only a retry of the job can open it again.
 	StepState_STEP_STATE_FAILED StepState = 3
-	// The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
+	// The step was still open when its job began to end. A retry of the job opens it again, so a worker never sees this
+	// state in a job that it may continue.
 	StepState_STEP_STATE_CANCELLED StepState = 4
 )
 
@@ -154,64 +165,68 @@ func (StepState) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_step_proto_rawDescGZIP(), []int{1}
 }
 
-// What completed a waiting step.
-type WaitTrigger int32
+// How far an undo has come.
+type UndoState int32
 
 const (
-	// The step is not a wait, or has not been completed.
-	WaitTrigger_WAIT_TRIGGER_UNSPECIFIED WaitTrigger = 0
-	// A signal arrived.
-	WaitTrigger_WAIT_TRIGGER_SIGNAL WaitTrigger = 1
-	// Another step finished.
-	WaitTrigger_WAIT_TRIGGER_STEP WaitTrigger = 2
-	// A person answered the question.
-	WaitTrigger_WAIT_TRIGGER_ANSWER WaitTrigger = 3
-	// The deadline arrived.
-	WaitTrigger_WAIT_TRIGGER_TIMEOUT WaitTrigger = 4
+	// The default value, which the server never returns.
+	UndoState_UNDO_STATE_UNSPECIFIED UndoState = 0
+	// The undo job has not been enqueued.
+	UndoState_UNDO_STATE_RECORDED UndoState = 1
+	// The undo job has been enqueued and has not finished.
+	UndoState_UNDO_STATE_STARTED UndoState = 2
+	// The undo job has completed.
+	UndoState_UNDO_STATE_COMPLETED UndoState = 3
+	// The undo job has ended without completing, which has parked the workflow.
+	UndoState_UNDO_STATE_FAILED UndoState = 4
+	// A person has given up the undo with `skip_undo`.
+	UndoState_UNDO_STATE_SKIPPED UndoState = 5
 )
 
-// Enum value maps for WaitTrigger.
+// Enum value maps for UndoState.
 var (
-	WaitTrigger_name = map[int32]string{
-		0: "WAIT_TRIGGER_UNSPECIFIED",
-		1: "WAIT_TRIGGER_SIGNAL",
-		2: "WAIT_TRIGGER_STEP",
-		3: "WAIT_TRIGGER_ANSWER",
-		4: "WAIT_TRIGGER_TIMEOUT",
+	UndoState_name = map[int32]string{
+		0: "UNDO_STATE_UNSPECIFIED",
+		1: "UNDO_STATE_RECORDED",
+		2: "UNDO_STATE_STARTED",
+		3: "UNDO_STATE_COMPLETED",
+		4: "UNDO_STATE_FAILED",
+		5: "UNDO_STATE_SKIPPED",
 	}
-	WaitTrigger_value = map[string]int32{
-		"WAIT_TRIGGER_UNSPECIFIED": 0,
-		"WAIT_TRIGGER_SIGNAL":      1,
-		"WAIT_TRIGGER_STEP":        2,
-		"WAIT_TRIGGER_ANSWER":      3,
-		"WAIT_TRIGGER_TIMEOUT":     4,
+	UndoState_value = map[string]int32{
+		"UNDO_STATE_UNSPECIFIED": 0,
+		"UNDO_STATE_RECORDED":    1,
+		"UNDO_STATE_STARTED":     2,
+		"UNDO_STATE_COMPLETED":   3,
+		"UNDO_STATE_FAILED":      4,
+		"UNDO_STATE_SKIPPED":     5,
 	}
 )
 
-func (x WaitTrigger) Enum() *WaitTrigger {
-	p := new(WaitTrigger)
+func (x UndoState) Enum() *UndoState {
+	p := new(UndoState)
 	*p = x
 	return p
 }
 
-func (x WaitTrigger) String() string {
+func (x UndoState) String() string {
 	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
 }
 
-func (WaitTrigger) Descriptor() protoreflect.EnumDescriptor {
+func (UndoState) Descriptor() protoreflect.EnumDescriptor {
 	return file_corvo_v1_step_proto_enumTypes[2].Descriptor()
 }
 
-func (WaitTrigger) Type() protoreflect.EnumType {
+func (UndoState) Type() protoreflect.EnumType {
 	return &file_corvo_v1_step_proto_enumTypes[2]
 }
 
-func (x WaitTrigger) Number() protoreflect.EnumNumber {
+func (x UndoState) Number() protoreflect.EnumNumber {
 	return protoreflect.EnumNumber(x)
 }
 
-// Deprecated: Use WaitTrigger.Descriptor instead.
-func (WaitTrigger) EnumDescriptor() ([]byte, []int) {
+// Deprecated: Use UndoState.Descriptor instead.
+func (UndoState) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_step_proto_rawDescGZIP(), []int{2}
 }
 
@@ -219,24 +234,19 @@ func (WaitTrigger) EnumDescriptor() ([]byte, []int) {
 type StepAction int32
 
 const (
-	// Continue with the handler.
+	// Run the functions in `run`, and go on with the handler.
 	StepAction_STEP_ACTION_UNSPECIFIED StepAction = 0
-	// Send the same update again after `retry_after_ms`.
+	// Nothing has changed. Send the same update again after `retry_after_ms`.
 	StepAction_STEP_ACTION_RESEND StepAction = 1
-	// Stop the handler, and snooze the job for `retry_after_ms`.
-	StepAction_STEP_ACTION_SNOOZE StepAction = 2
-	// Stop the handler, and fail the attempt with the error.
-	StepAction_STEP_ACTION_FAIL StepAction = 3
-	// Stop the handler, and fail the job permanently, because another attempt would get the same error.
-	StepAction_STEP_ACTION_DISCARD StepAction = 4
-	// Stop the handler, and report nothing, because the worker no longer has the job.
+	// The update is invalid, and nothing has changed. Park the job with the error.
+	StepAction_STEP_ACTION_PARK StepAction = 2
+	// The server has recorded `finish`, and starts no more steps under this lease. Let the running functions end, send
+	// their outcomes, and release the job.
+	StepAction_STEP_ACTION_STOP StepAction = 3
+	// The job has been suspended, which has ended the lease.
+	StepAction_STEP_ACTION_SUSPENDED StepAction = 4
+	// The lease has ended for another reason. Abort the running functions, and report nothing.
 	StepAction_STEP_ACTION_LEASE_LOST StepAction = 5
-	// Record the step as failed, because its result is too large to store. Use the error's message and the reason
-	// `TOO_LARGE`.
-	StepAction_STEP_ACTION_FAIL_STEP StepAction = 6
-	// Stop the handler, and report nothing. This is not an error: the server has suspended the job, because its children
-	// must finish their cancellation before the handler undoes its own steps.
-	StepAction_STEP_ACTION_SUSPENDED StepAction = 7
 )
 
 // Enum value maps for StepAction.
@@ -244,22 +254,18 @@ var (
 	StepAction_name = map[int32]string{
 		0: "STEP_ACTION_UNSPECIFIED",
 		1: "STEP_ACTION_RESEND",
-		2: "STEP_ACTION_SNOOZE",
-		3: "STEP_ACTION_FAIL",
-		4: "STEP_ACTION_DISCARD",
+		2: "STEP_ACTION_PARK",
+		3: "STEP_ACTION_STOP",
+		4: "STEP_ACTION_SUSPENDED",
 		5: "STEP_ACTION_LEASE_LOST",
-		6: "STEP_ACTION_FAIL_STEP",
-		7: "STEP_ACTION_SUSPENDED",
 	}
 	StepAction_value = map[string]int32{
 		"STEP_ACTION_UNSPECIFIED": 0,
 		"STEP_ACTION_RESEND":      1,
-		"STEP_ACTION_SNOOZE":      2,
-		"STEP_ACTION_FAIL":        3,
-		"STEP_ACTION_DISCARD":     4,
+		"STEP_ACTION_PARK":        2,
+		"STEP_ACTION_STOP":        3,
+		"STEP_ACTION_SUSPENDED":   4,
 		"STEP_ACTION_LEASE_LOST":  5,
-		"STEP_ACTION_FAIL_STEP":   6,
-		"STEP_ACTION_SUSPENDED":   7,
 	}
 )
 
@@ -290,10 +296,83 @@ func (StepAction) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_step_proto_rawDescGZIP(), []int{3}
 }
 
+// A job that reverses a step if its workflow rolls back.
+type StepUndo struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The full name of the step that it reverses, in the job that ran that step.
+	Step string `protobuf:"bytes,1,opt,name=step,proto3" json:"step,omitempty"`
+	// The queue of the undo job.
+	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
+	// How far the undo has come.
+	State UndoState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.UndoState" json:"state,omitempty"`
+	// The ID of the undo job, once it has been enqueued.
+	JobId         string `protobuf:"bytes,4,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StepUndo) Reset() {
+	*x = StepUndo{}
+	mi := &file_corvo_v1_step_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StepUndo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StepUndo) ProtoMessage() {}
+
+func (x *StepUndo) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StepUndo.ProtoReflect.Descriptor instead.
+func (*StepUndo) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *StepUndo) GetStep() string {
+	if x != nil {
+		return x.Step
+	}
+	return ""
+}
+
+func (x *StepUndo) GetQueue() string {
+	if x != nil {
+		return x.Queue
+	}
+	return ""
+}
+
+func (x *StepUndo) GetState() UndoState {
+	if x != nil {
+		return x.State
+	}
+	return UndoState_UNDO_STATE_UNSPECIFIED
+}
+
+func (x *StepUndo) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
 // The stored record of one step.
 type StepRecord struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The step's name, which is unique within its job.
+	// The step's full name, which includes its groups, as in `prepare/money/charge`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// What the step does.
 	Kind StepKind `protobuf:"varint,2,opt,name=kind,proto3,enum=corvo.v1.StepKind" json:"kind,omitempty"`
@@ -301,52 +380,39 @@ type StepRecord struct {
 	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
 	// The function's return value, the signal's value or the child's result. It is empty if there is none.
 	ResultJson string `protobuf:"bytes,4,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
-	// The error message of a failed step. For a step that runs a function and has not finished, this is the error of its
-	// latest attempt. For a `wait` step, it is the reason why the step skipped a signal.
+	// The error message of a failed step, or of the latest attempt of a function that will run again.
 	Error string `protobuf:"bytes,5,opt,name=error,proto3" json:"error,omitempty"`
-	// Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child ended before it had undone its steps),
-	// `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED`,
-	// `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error. A cancelled step has
-	// `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler cancelled the step.
-	ErrorReason string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
-	// Tells you which other steps came before this step. It is the highest version among the steps whose outcomes the
-	// handler had received when it started this step. A completed step came before this step if its `finished_version` is
-	// between 1 and this value. A failed step came before this step if its `handled_version` is between 1 and this value.
-	AfterVersion uint32 `protobuf:"varint,7,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
-	// The `version` of the job's steps when this record was created. That version is a counter that increases with every
-	// change to one of the job's step records. Sort by this field to list steps in the order of their creation.
+	// Why the step has failed.
+	Reason FailureReason `protobuf:"varint,6,opt,name=reason,proto3,enum=corvo.v1.FailureReason" json:"reason,omitempty"`
+	// The branch that started the step, such as `prepare/money/`. It is empty outside of groups.
+	Branch string `protobuf:"bytes,7,opt,name=branch,proto3" json:"branch,omitempty"`
+	// The step's place in the order in which the job's steps started.
 	CreatedVersion uint32 `protobuf:"varint,8,opt,name=created_version,json=createdVersion,proto3" json:"created_version,omitempty"`
-	// The `version` of the job's steps when this step finished, or 0 if it has not finished. A step that finished later
-	// has a higher number.
+	// The step's place in the order in which the job's steps got their outcomes, or 0 if it has none.
 	FinishedVersion uint32 `protobuf:"varint,9,opt,name=finished_version,json=finishedVersion,proto3" json:"finished_version,omitempty"`
 	// When the step started.
 	StartedAt *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
 	// When the step finished.
 	FinishedAt *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=finished_at,json=finishedAt,proto3" json:"finished_at,omitempty"`
-	// The number of the attempt that recorded the step.
-	Attempt int32 `protobuf:"varint,12,opt,name=attempt,proto3" json:"attempt,omitempty"`
+	// The idempotency key of a function. It never changes.
+	Key string `protobuf:"bytes,12,opt,name=key,proto3" json:"key,omitempty"`
 	// The names of the signals that the step waits for.
 	Signals []string `protobuf:"bytes,13,rep,name=signals,proto3" json:"signals,omitempty"`
-	// The names of the other steps that the step waits for.
-	Steps []string `protobuf:"bytes,14,rep,name=steps,proto3" json:"steps,omitempty"`
+	// The names of the `start` steps whose child jobs the step waits for.
+	Children []string `protobuf:"bytes,14,rep,name=children,proto3" json:"children,omitempty"`
 	// The question that the step asks a person.
 	Question string `protobuf:"bytes,15,opt,name=question,proto3" json:"question,omitempty"`
-	// When the wait times out.
+	// When a sleep ends, when a wait or question times out, or when a function's next attempt is due.
 	Deadline *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=deadline,proto3" json:"deadline,omitempty"`
-	// What completed the wait.
-	Trigger WaitTrigger `protobuf:"varint,17,opt,name=trigger,proto3,enum=corvo.v1.WaitTrigger" json:"trigger,omitempty"`
-	// For a step that waits for signals or other steps, the name of the signal or step that ended the wait. If another
-	// step ended the wait, you find the result in that other step's record.
-	TriggerName string `protobuf:"bytes,18,opt,name=trigger_name,json=triggerName,proto3" json:"trigger_name,omitempty"`
-	// True if a person approved the question.
-	Approved bool `protobuf:"varint,19,opt,name=approved,proto3" json:"approved,omitempty"`
+	// The name of the signal that completed a wait.
+	Signal string `protobuf:"bytes,17,opt,name=signal,proto3" json:"signal,omitempty"`
+	// The name of the `start` step whose child job ended a wait.
+	Child string `protobuf:"bytes,18,opt,name=child,proto3" json:"child,omitempty"`
 	// The name of the user or API key that answered the question.
 	Actor string `protobuf:"bytes,20,opt,name=actor,proto3" json:"actor,omitempty"`
 	// The note that came with the answer.
 	Note string `protobuf:"bytes,21,opt,name=note,proto3" json:"note,omitempty"`
-	// The ID of the child job that the step enqueued. If the step failed or was cancelled, retrying the parent job
-	// resumes this same child. The child keeps its recorded steps and any holds that it has. Only `from_step` and
-	// `from_start` start a new child.
+	// The ID of the child job that the step enqueued, or that ended a wait.
 	ChildJobId string `protobuf:"bytes,22,opt,name=child_job_id,json=childJobId,proto3" json:"child_job_id,omitempty"`
 	// True if the child keeps running when this job finishes.
 	Detached bool `protobuf:"varint,23,opt,name=detached,proto3" json:"detached,omitempty"`
@@ -354,62 +420,31 @@ type StepRecord struct {
 	Usage *UsageReport `protobuf:"bytes,24,opt,name=usage,proto3" json:"usage,omitempty"`
 	// The amount in US dollars that is currently reserved for the step.
 	ReservedUsd float64 `protobuf:"fixed64,25,opt,name=reserved_usd,json=reservedUsd,proto3" json:"reserved_usd,omitempty"`
-	// True if the worker did not report the real cost, so Corvo charged the whole amount that the step had reserved with
-	// `reserve_usd`.
+	// True if the worker did not report the real cost, so Corvo charged the whole amount that the step had reserved.
 	CostEstimated bool `protobuf:"varint,26,opt,name=cost_estimated,json=costEstimated,proto3" json:"cost_estimated,omitempty"`
 	// The ID of the step's question. Pass it to `ApproveJob` or `RejectJob` to answer the question.
 	HoldId string `protobuf:"bytes,27,opt,name=hold_id,json=holdId,proto3" json:"hold_id,omitempty"`
-	// Set once the handler has caught this step's failure and gone on to another step, and 0 until then. The value is the
-	// `version` of the job's steps at that moment. A plain retry does not run such a step again.
-	HandledVersion uint32 `protobuf:"varint,30,opt,name=handled_version,json=handledVersion,proto3" json:"handled_version,omitempty"`
-	// Records which other results the handler had already received when it got this step's failure. It is the highest
-	// version among them, counted in the same way as for `after_version`. It is set once the handler goes on to another
-	// step. When the handler runs again, the worker uses this value to deliver results and failures in the same order.
-	ReceivedVersion uint32 `protobuf:"varint,31,opt,name=received_version,json=receivedVersion,proto3" json:"received_version,omitempty"`
-	// Identifies the child job's queue and payload, so that a replay can detect a change to either.
-	Fingerprint string `protobuf:"bytes,32,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
-	// How many attempts of the step's function have failed.
-	Failures uint32 `protobuf:"varint,33,opt,name=failures,proto3" json:"failures,omitempty"`
-	// The maximum number of attempts for the step's function, or 0 if the job's maximum applies.
-	MaxAttempts uint32 `protobuf:"varint,34,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// True if this step started while the handler was still replaying steps that were recorded earlier. This usually
-	// means that newer code has inserted the step before them.
-	Inserted bool `protobuf:"varint,35,opt,name=inserted,proto3" json:"inserted,omitempty"`
-	// How many signals the wait has skipped because they did not fit the type that the handler expects.
-	SkippedSignals uint32 `protobuf:"varint,36,opt,name=skipped_signals,json=skippedSignals,proto3" json:"skipped_signals,omitempty"`
-	// True if this step keeps running when its job is cancelled, unless the cancellation uses `force`.
-	Uncancellable bool `protobuf:"varint,37,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
-	// True if some of the child job's work may not have been undone. The child ended without completing a step that may
-	// have been an undo, such as a refund.
-	ChildUndoUnfinished bool `protobuf:"varint,38,opt,name=child_undo_unfinished,json=childUndoUnfinished,proto3" json:"child_undo_unfinished,omitempty"`
-	// The step's idempotency key, which is passed to the step's undo. It is empty if the step has no undo. An undo is a
-	// function that reverses the step if the job fails permanently or is cancelled.
-	UndoKey string `protobuf:"bytes,39,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
-	// The `version` of the job's steps when `undo_key` was set. That version counts the changes to the job's step
-	// records.
-	UndoVersion uint32 `protobuf:"varint,40,opt,name=undo_version,json=undoVersion,proto3" json:"undo_version,omitempty"`
-	// True if the step's child job has ended without undoing its steps. This job cannot undo its own steps until the
-	// child's steps have been undone.
-	BlocksRollback bool `protobuf:"varint,41,opt,name=blocks_rollback,json=blocksRollback,proto3" json:"blocks_rollback,omitempty"`
-	// The `version` of the job's steps when Corvo last learned more about the child job's rollback, after this step had
-	// finished. It is updated when `blocks_rollback`, `child_has_undos` or `child_undone` changes.
-	ChildCheckedVersion uint32 `protobuf:"varint,42,opt,name=child_checked_version,json=childCheckedVersion,proto3" json:"child_checked_version,omitempty"`
-	// True if the step's child job, or one of its descendants, has completed steps that have undos. A completed child
-	// does not roll back with its parent. The parent's rollback therefore cannot get past this step unless you give the
-	// step an undo.
-	ChildHasUndos bool `protobuf:"varint,43,opt,name=child_has_undos,json=childHasUndos,proto3" json:"child_has_undos,omitempty"`
-	// True if the work of the step's child job has already been undone, so the step's own undo does not run. Either the
-	// child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. If this job
-	// rolls back, the server records the step's undo as completed without running it. That record is named `NAME~undo`,
-	// and has this field too.
-	ChildUndone   bool `protobuf:"varint,45,opt,name=child_undone,json=childUndone,proto3" json:"child_undone,omitempty"`
+	// The `fingerprint` with which the step was started.
+	Fingerprint string `protobuf:"bytes,28,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	// How many attempts of the function have failed since the step started, or since a retry opened it again.
+	Failures uint32 `protobuf:"varint,29,opt,name=failures,proto3" json:"failures,omitempty"`
+	// The maximum number of attempts of the function, or 0 if the job's maximum applies.
+	MaxAttempts uint32 `protobuf:"varint,30,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
+	// How many times the server has told a worker to run the function.
+	Runs uint32 `protobuf:"varint,31,opt,name=runs,proto3" json:"runs,omitempty"`
+	// How many branches of a group may run at once, or 0 for all of them.
+	Concurrency uint32 `protobuf:"varint,32,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
+	// True if the step is a point of no return.
+	Irreversible bool `protobuf:"varint,33,opt,name=irreversible,proto3" json:"irreversible,omitempty"`
+	// The step's own undo, or the undos that its completed child job has handed over, in the order of their steps' starts.
+	Undos         []*StepUndo `protobuf:"bytes,34,rep,name=undos,proto3" json:"undos,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StepRecord) Reset() {
 	*x = StepRecord{}
-	mi := &file_corvo_v1_step_proto_msgTypes[0]
+	mi := &file_corvo_v1_step_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -421,7 +456,7 @@ func (x *StepRecord) String() string {
 func (*StepRecord) ProtoMessage() {}
 
 func (x *StepRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_step_proto_msgTypes[0]
+	mi := &file_corvo_v1_step_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -434,7 +469,7 @@ func (x *StepRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepRecord.ProtoReflect.Descriptor instead.
 func (*StepRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_step_proto_rawDescGZIP(), []int{0}
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *StepRecord) GetName() string {
@@ -472,18 +507,18 @@ func (x *StepRecord) GetError() string {
 	return ""
 }
 
-func (x *StepRecord) GetErrorReason() string {
+func (x *StepRecord) GetReason() FailureReason {
 	if x != nil {
-		return x.ErrorReason
+		return x.Reason
 	}
-	return ""
+	return FailureReason_FAILURE_REASON_UNSPECIFIED
 }
 
-func (x *StepRecord) GetAfterVersion() uint32 {
+func (x *StepRecord) GetBranch() string {
 	if x != nil {
-		return x.AfterVersion
+		return x.Branch
 	}
-	return 0
+	return ""
 }
 
 func (x *StepRecord) GetCreatedVersion() uint32 {
@@ -514,11 +549,11 @@ func (x *StepRecord) GetFinishedAt() *timestamppb.Timestamp {
 	return nil
 }
 
-func (x *StepRecord) GetAttempt() int32 {
+func (x *StepRecord) GetKey() string {
 	if x != nil {
-		return x.Attempt
+		return x.Key
 	}
-	return 0
+	return ""
 }
 
 func (x *StepRecord) GetSignals() []string {
@@ -528,9 +563,9 @@ func (x *StepRecord) GetSignals() []string {
 	return nil
 }
 
-func (x *StepRecord) GetSteps() []string {
+func (x *StepRecord) GetChildren() []string {
 	if x != nil {
-		return x.Steps
+		return x.Children
 	}
 	return nil
 }
@@ -549,25 +584,18 @@ func (x *StepRecord) GetDeadline() *timestamppb.Timestamp {
 	return nil
 }
 
-func (x *StepRecord) GetTrigger() WaitTrigger {
+func (x *StepRecord) GetSignal() string {
 	if x != nil {
-		return x.Trigger
-	}
-	return WaitTrigger_WAIT_TRIGGER_UNSPECIFIED
-}
-
-func (x *StepRecord) GetTriggerName() string {
-	if x != nil {
-		return x.TriggerName
+		return x.Signal
 	}
 	return ""
 }
 
-func (x *StepRecord) GetApproved() bool {
+func (x *StepRecord) GetChild() string {
 	if x != nil {
-		return x.Approved
+		return x.Child
 	}
-	return false
+	return ""
 }
 
 func (x *StepRecord) GetActor() string {
@@ -626,20 +654,6 @@ func (x *StepRecord) GetHoldId() string {
 	return ""
 }
 
-func (x *StepRecord) GetHandledVersion() uint32 {
-	if x != nil {
-		return x.HandledVersion
-	}
-	return 0
-}
-
-func (x *StepRecord) GetReceivedVersion() uint32 {
-	if x != nil {
-		return x.ReceivedVersion
-	}
-	return 0
-}
-
 func (x *StepRecord) GetFingerprint() string {
 	if x != nil {
 		return x.Fingerprint
@@ -661,156 +675,85 @@ func (x *StepRecord) GetMaxAttempts() uint32 {
 	return 0
 }
 
-func (x *StepRecord) GetInserted() bool {
+func (x *StepRecord) GetRuns() uint32 {
 	if x != nil {
-		return x.Inserted
-	}
-	return false
-}
-
-func (x *StepRecord) GetSkippedSignals() uint32 {
-	if x != nil {
-		return x.SkippedSignals
+		return x.Runs
 	}
 	return 0
 }
 
-func (x *StepRecord) GetUncancellable() bool {
+func (x *StepRecord) GetConcurrency() uint32 {
 	if x != nil {
-		return x.Uncancellable
-	}
-	return false
-}
-
-func (x *StepRecord) GetChildUndoUnfinished() bool {
-	if x != nil {
-		return x.ChildUndoUnfinished
-	}
-	return false
-}
-
-func (x *StepRecord) GetUndoKey() string {
-	if x != nil {
-		return x.UndoKey
-	}
-	return ""
-}
-
-func (x *StepRecord) GetUndoVersion() uint32 {
-	if x != nil {
-		return x.UndoVersion
+		return x.Concurrency
 	}
 	return 0
 }
 
-func (x *StepRecord) GetBlocksRollback() bool {
+func (x *StepRecord) GetIrreversible() bool {
 	if x != nil {
-		return x.BlocksRollback
+		return x.Irreversible
 	}
 	return false
 }
 
-func (x *StepRecord) GetChildCheckedVersion() uint32 {
+func (x *StepRecord) GetUndos() []*StepUndo {
 	if x != nil {
-		return x.ChildCheckedVersion
+		return x.Undos
 	}
-	return 0
+	return nil
 }
 
-func (x *StepRecord) GetChildHasUndos() bool {
-	if x != nil {
-		return x.ChildHasUndos
-	}
-	return false
-}
-
-func (x *StepRecord) GetChildUndone() bool {
-	if x != nil {
-		return x.ChildUndone
-	}
-	return false
-}
-
-// A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
-// and `skip_signal`. The only exception is a write that just adds `undo_key` to a recorded step.
-type StepWrite struct {
+// The start of a step. If the step has a record already, the server keeps the options with which it first started.
+type StepStart struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The step's name, which must be unique within its job. `~rollback` and names that end with `~undo` are reserved.
+	// The step's full name, which begins with `branch`.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	// Tells Corvo which steps came before this step. Send the highest version among the steps whose outcomes the handler
-	// had received when it started this step. Use `finished_version` for a completed step and `handled_version` for a
-	// failed step. If you set `handled`, send that number as it was when the handler received this step's failure. If you
-	// set `skip_signal`, send the `finished_version` from this step's own record.
-	AfterVersion uint32 `protobuf:"varint,2,opt,name=after_version,json=afterVersion,proto3" json:"after_version,omitempty"`
-	// Records the result or error of the step's function. If the step has reserved money with `reserve_usd`, its real
-	// cost replaces that amount.
-	Run *StepOutcome `protobuf:"bytes,3,opt,name=run,proto3" json:"run,omitempty"`
-	// Starts a wait.
-	Wait *StepWait `protobuf:"bytes,4,opt,name=wait,proto3" json:"wait,omitempty"`
-	// Enqueues a child job.
-	Call *StepCall `protobuf:"bytes,5,opt,name=call,proto3" json:"call,omitempty"`
-	// Reserves this many US dollars in every budget that covers the job, before the step's function runs. To see whether
-	// you got the money, check that the step's record in the response has the state `open` and a `reserved_usd`. If the
-	// lease ends before `run` or `settle` reports the real cost, the whole amount is charged.
+	// The branch that makes the call, such as `prepare/money/`. It is empty outside of groups.
+	Branch string `protobuf:"bytes,2,opt,name=branch,proto3" json:"branch,omitempty"`
+	// What the step does. A function needs no further field. Every other kind has its own below.
+	Kind StepKind `protobuf:"varint,3,opt,name=kind,proto3,enum=corvo.v1.StepKind" json:"kind,omitempty"`
+	// A hash of the step's input. The server only stores it, so that a replay can detect a change.
+	Fingerprint string `protobuf:"bytes,4,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
+	// The maximum number of attempts of a function. By default the job's maximum applies.
+	MaxAttempts uint32 `protobuf:"varint,5,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
+	// Reserves this many US dollars in every budget that covers the job, before each attempt of a function. The function
+	// does not run until the money is available. If no real cost is reported, the whole amount is charged.
 	ReserveUsd float64 `protobuf:"fixed64,6,opt,name=reserve_usd,json=reserveUsd,proto3" json:"reserve_usd,omitempty"`
-	// Charges this usage without finishing the step, and frees any money that the step has reserved with `reserve_usd`.
-	// Send it when the step's function has failed and will be retried. If the step has no money reserved, only its first
-	// `settle` or retryable failure counts under each lease.
-	Settle *UsageReport `protobuf:"bytes,7,opt,name=settle,proto3" json:"settle,omitempty"`
-	// Set this when the handler has caught this step's failure and is about to start another step. Corvo marks the
-	// failure as handled, so that a plain retry does not run the failed step again. Wait for the response before you
-	// start the next step. If the step in `name` has not failed, the update fails with `STEP_CHANGED`. If the job is
-	// being cancelled and its children have not finished cancelling, the failure is not marked as handled. The result's
-	// `action` is then `suspended`, and you must stop the handler.
-	Handled bool `protobuf:"varint,10,opt,name=handled,proto3" json:"handled,omitempty"`
-	// Reports that the step's function is about to run. Run the function only if the step's `state` is `open` after this
-	// update. If the job's attempt fails or its lease expires before you record the function's outcome, the step uses up
-	// one of its own attempts.
-	Begin bool `protobuf:"varint,11,opt,name=begin,proto3" json:"begin,omitempty"`
-	// Cancels the step in `name` if it has not finished. This also works for a step that runs a function and has not been
-	// recorded yet. A cancelled wait consumes no signal, and the child of a cancelled call is cancelled too unless it is
-	// detached. If the step has failed and the handler has not received the error, the step also becomes `cancelled`, so
-	// that a retry does not run it again.
-	Cancel bool `protobuf:"varint,12,opt,name=cancel,proto3" json:"cancel,omitempty"`
-	// Your reason for discarding the signal that this step has received. If you set it, the step drops the signal and
-	// waits again until its original deadline. If the job has already gone on to another step with that signal, the
-	// update fails with `STEP_CHANGED`.
-	SkipSignal string `protobuf:"bytes,13,opt,name=skip_signal,json=skipSignal,proto3" json:"skip_signal,omitempty"`
-	// The maximum number of attempts for the step's function. By default the job's maximum applies.
-	MaxAttempts uint32 `protobuf:"varint,14,opt,name=max_attempts,json=maxAttempts,proto3" json:"max_attempts,omitempty"`
-	// Set this if the step started while the handler was still replaying recorded steps, for example because newer code
-	// inserted it before them. Finishing a step normally restarts the job's count of attempts, but finishing an inserted
-	// step does not.
-	Inserted bool `protobuf:"varint,15,opt,name=inserted,proto3" json:"inserted,omitempty"`
-	// Lets the step start and finish although its job has been asked to cancel. Use it for a step such as a refund. A
-	// forced cancellation still stops the step. If the step runs a function, send this field with `begin` before the
-	// function starts. You cannot combine this field with `wait`.
-	Uncancellable bool `protobuf:"varint,16,opt,name=uncancellable,proto3" json:"uncancellable,omitempty"`
-	// The idempotency key that the worker uses for this step. Set it if the step has an undo, which is a function that
-	// reverses the step and receives this key. Send it with `begin`, `reserve_usd` or `call`. To add an undo to a step
-	// that is already recorded, send only `name` and this field. If the step never starts, Corvo does not store
-	// `undo_key`, and the undo does not run. If you set this field, `name` can have at most 250 bytes, and you cannot set
-	// `call.detached`.
-	UndoKey       string `protobuf:"bytes,17,opt,name=undo_key,json=undoKey,proto3" json:"undo_key,omitempty"`
+	// The job that reverses a function if the workflow rolls back. The restrictions of a child job apply to it.
+	Undo *EnqueueRequest `protobuf:"bytes,7,opt,name=undo,proto3" json:"undo,omitempty"`
+	// Makes a function a point of no return. Once it has started, neither its job nor an ancestor can be cancelled or
+	// rolled back, unless the function discards.
+	Irreversible bool `protobuf:"varint,8,opt,name=irreversible,proto3" json:"irreversible,omitempty"`
+	// What a wait, a question or a sleep waits for.
+	Wait *StepWait `protobuf:"bytes,9,opt,name=wait,proto3" json:"wait,omitempty"`
+	// The child job of a `call` or `start` step. A child is always a new job, so it cannot have `unique_key`,
+	// `idempotency_key`, `depends_on`, `chain` or `batch_id`. It inherits its parent's priority, group and tags, and its
+	// cost counts towards the limits and budgets of its ancestors.
+	Child *EnqueueRequest `protobuf:"bytes,10,opt,name=child,proto3" json:"child,omitempty"`
+	// Lets the child keep running when its parent finishes. A detached child shares neither undos nor points of no return
+	// with its parent.
+	Detached bool `protobuf:"varint,11,opt,name=detached,proto3" json:"detached,omitempty"`
+	// How many branches of a group may run at once, or 0 for all of them.
+	Concurrency   uint32 `protobuf:"varint,12,opt,name=concurrency,proto3" json:"concurrency,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *StepWrite) Reset() {
-	*x = StepWrite{}
-	mi := &file_corvo_v1_step_proto_msgTypes[1]
+func (x *StepStart) Reset() {
+	*x = StepStart{}
+	mi := &file_corvo_v1_step_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *StepWrite) String() string {
+func (x *StepStart) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*StepWrite) ProtoMessage() {}
+func (*StepStart) ProtoMessage() {}
 
-func (x *StepWrite) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_step_proto_msgTypes[1]
+func (x *StepStart) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -821,154 +764,134 @@ func (x *StepWrite) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use StepWrite.ProtoReflect.Descriptor instead.
-func (*StepWrite) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_step_proto_rawDescGZIP(), []int{1}
+// Deprecated: Use StepStart.ProtoReflect.Descriptor instead.
+func (*StepStart) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{2}
 }
 
-func (x *StepWrite) GetName() string {
+func (x *StepStart) GetName() string {
 	if x != nil {
 		return x.Name
 	}
 	return ""
 }
 
-func (x *StepWrite) GetAfterVersion() uint32 {
+func (x *StepStart) GetBranch() string {
 	if x != nil {
-		return x.AfterVersion
-	}
-	return 0
-}
-
-func (x *StepWrite) GetRun() *StepOutcome {
-	if x != nil {
-		return x.Run
-	}
-	return nil
-}
-
-func (x *StepWrite) GetWait() *StepWait {
-	if x != nil {
-		return x.Wait
-	}
-	return nil
-}
-
-func (x *StepWrite) GetCall() *StepCall {
-	if x != nil {
-		return x.Call
-	}
-	return nil
-}
-
-func (x *StepWrite) GetReserveUsd() float64 {
-	if x != nil {
-		return x.ReserveUsd
-	}
-	return 0
-}
-
-func (x *StepWrite) GetSettle() *UsageReport {
-	if x != nil {
-		return x.Settle
-	}
-	return nil
-}
-
-func (x *StepWrite) GetHandled() bool {
-	if x != nil {
-		return x.Handled
-	}
-	return false
-}
-
-func (x *StepWrite) GetBegin() bool {
-	if x != nil {
-		return x.Begin
-	}
-	return false
-}
-
-func (x *StepWrite) GetCancel() bool {
-	if x != nil {
-		return x.Cancel
-	}
-	return false
-}
-
-func (x *StepWrite) GetSkipSignal() string {
-	if x != nil {
-		return x.SkipSignal
+		return x.Branch
 	}
 	return ""
 }
 
-func (x *StepWrite) GetMaxAttempts() uint32 {
+func (x *StepStart) GetKind() StepKind {
+	if x != nil {
+		return x.Kind
+	}
+	return StepKind_STEP_KIND_UNSPECIFIED
+}
+
+func (x *StepStart) GetFingerprint() string {
+	if x != nil {
+		return x.Fingerprint
+	}
+	return ""
+}
+
+func (x *StepStart) GetMaxAttempts() uint32 {
 	if x != nil {
 		return x.MaxAttempts
 	}
 	return 0
 }
 
-func (x *StepWrite) GetInserted() bool {
+func (x *StepStart) GetReserveUsd() float64 {
 	if x != nil {
-		return x.Inserted
+		return x.ReserveUsd
+	}
+	return 0
+}
+
+func (x *StepStart) GetUndo() *EnqueueRequest {
+	if x != nil {
+		return x.Undo
+	}
+	return nil
+}
+
+func (x *StepStart) GetIrreversible() bool {
+	if x != nil {
+		return x.Irreversible
 	}
 	return false
 }
 
-func (x *StepWrite) GetUncancellable() bool {
+func (x *StepStart) GetWait() *StepWait {
 	if x != nil {
-		return x.Uncancellable
+		return x.Wait
+	}
+	return nil
+}
+
+func (x *StepStart) GetChild() *EnqueueRequest {
+	if x != nil {
+		return x.Child
+	}
+	return nil
+}
+
+func (x *StepStart) GetDetached() bool {
+	if x != nil {
+		return x.Detached
 	}
 	return false
 }
 
-func (x *StepWrite) GetUndoKey() string {
+func (x *StepStart) GetConcurrency() uint32 {
 	if x != nil {
-		return x.UndoKey
+		return x.Concurrency
 	}
-	return ""
+	return 0
 }
 
-// The outcome of a step's function.
-type StepOutcome struct {
+// The end of one run of a step's function.
+type StepFinish struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
+	// The step's full name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// The record's `runs` when the server said to run the function. The server ignores a second report of the same run.
+	Run uint32 `protobuf:"varint,2,opt,name=run,proto3" json:"run,omitempty"`
 	// The function's return value, as JSON. It has the same size limit as a payload.
-	ResultJson string `protobuf:"bytes,1,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
-	// The error message if the function has failed. Text beyond 4 KiB is truncated.
-	Error string `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
-	// How long the function ran, in milliseconds.
-	DurationMs int64 `protobuf:"varint,3,opt,name=duration_ms,json=durationMs,proto3" json:"duration_ms,omitempty"`
-	// The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit
-	// this field, or report tokens without a cost, the step's whole reservation is charged.
-	Usage *UsageReport `protobuf:"bytes,4,opt,name=usage,proto3" json:"usage,omitempty"`
-	// True if another attempt could succeed. If the step has attempts left, it stays in the state `open`. You must then
-	// call `Fail` for the job with the same error. Only the step's first retryable failure or `settle` counts under each
-	// lease, unless the step has reserved money again.
-	Retryable bool `protobuf:"varint,5,opt,name=retryable,proto3" json:"retryable,omitempty"`
-	// Why the function failed, if it did not throw the error itself: `TIMED_OUT`, `TOO_LARGE` or `INVALID_JSON`.
-	// `BRANCH_ABANDONED` means that the step never ran, because the handler ended without waiting for its branch.
-	ErrorReason   string `protobuf:"bytes,6,opt,name=error_reason,json=errorReason,proto3" json:"error_reason,omitempty"`
+	ResultJson string `protobuf:"bytes,3,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
+	// The error message, if the function has failed. This uses one of the step's attempts. Text beyond 4 KiB is
+	// truncated.
+	Error *string `protobuf:"bytes,4,opt,name=error,proto3,oneof" json:"error,omitempty"`
+	// Set this with `error` if the function has given up. The step then fails with the reason `discarded`.
+	Discard bool `protobuf:"varint,5,opt,name=discard,proto3" json:"discard,omitempty"`
+	// How many milliseconds to wait before the function runs again. With `error`, it replaces the job's backoff. Without
+	// `error`, it snoozes the step, which uses no attempt.
+	RetryAfterMs *int64 `protobuf:"varint,6,opt,name=retry_after_ms,json=retryAfterMs,proto3,oneof" json:"retry_after_ms,omitempty"`
+	// The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit this
+	// field, or report tokens without a cost, the step's whole reservation is charged.
+	Usage         *UsageReport `protobuf:"bytes,7,opt,name=usage,proto3" json:"usage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *StepOutcome) Reset() {
-	*x = StepOutcome{}
-	mi := &file_corvo_v1_step_proto_msgTypes[2]
+func (x *StepFinish) Reset() {
+	*x = StepFinish{}
+	mi := &file_corvo_v1_step_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *StepOutcome) String() string {
+func (x *StepFinish) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*StepOutcome) ProtoMessage() {}
+func (*StepFinish) ProtoMessage() {}
 
-func (x *StepOutcome) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_step_proto_msgTypes[2]
+func (x *StepFinish) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_step_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -979,67 +902,71 @@ func (x *StepOutcome) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use StepOutcome.ProtoReflect.Descriptor instead.
-func (*StepOutcome) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_step_proto_rawDescGZIP(), []int{2}
+// Deprecated: Use StepFinish.ProtoReflect.Descriptor instead.
+func (*StepFinish) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{3}
 }
 
-func (x *StepOutcome) GetResultJson() string {
+func (x *StepFinish) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StepFinish) GetRun() uint32 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
+func (x *StepFinish) GetResultJson() string {
 	if x != nil {
 		return x.ResultJson
 	}
 	return ""
 }
 
-func (x *StepOutcome) GetError() string {
-	if x != nil {
-		return x.Error
+func (x *StepFinish) GetError() string {
+	if x != nil && x.Error != nil {
+		return *x.Error
 	}
 	return ""
 }
 
-func (x *StepOutcome) GetDurationMs() int64 {
+func (x *StepFinish) GetDiscard() bool {
 	if x != nil {
-		return x.DurationMs
+		return x.Discard
+	}
+	return false
+}
+
+func (x *StepFinish) GetRetryAfterMs() int64 {
+	if x != nil && x.RetryAfterMs != nil {
+		return *x.RetryAfterMs
 	}
 	return 0
 }
 
-func (x *StepOutcome) GetUsage() *UsageReport {
+func (x *StepFinish) GetUsage() *UsageReport {
 	if x != nil {
 		return x.Usage
 	}
 	return nil
 }
 
-func (x *StepOutcome) GetRetryable() bool {
-	if x != nil {
-		return x.Retryable
-	}
-	return false
-}
-
-func (x *StepOutcome) GetErrorReason() string {
-	if x != nil {
-		return x.ErrorReason
-	}
-	return ""
-}
-
-// What a step waits for: signals, other steps, a person's answer or a deadline. The first of these to arrive completes
-// the step. A sleep has only a timeout or a deadline.
+// What a step waits for. The first of these to arrive ends the wait.
 type StepWait struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The names of the signals that complete the step.
+	// The names of the signals that complete a wait.
 	Signals []string `protobuf:"bytes,1,rep,name=signals,proto3" json:"signals,omitempty"`
-	// The names of other steps to wait for, which this job must already have recorded. The first of them to finish
-	// completes this step.
-	Steps []string `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
-	// A question that a person answers with `ApproveJob` or `RejectJob`. You cannot combine it with `signals` or `steps`.
-	// If the step was recorded with another question, the update fails with `STEP_CHANGED`.
+	// The full names of `start` steps. The first of their child jobs to finish gives the wait its outcome.
+	Children []string `protobuf:"bytes,2,rep,name=children,proto3" json:"children,omitempty"`
+	// The text of a question, which a person answers with `ApproveJob` or `RejectJob`.
 	Question string `protobuf:"bytes,3,opt,name=question,proto3" json:"question,omitempty"`
-	// How long to wait, in milliseconds. The default and the maximum are 366 days. With 0, the step takes an unread
-	// signal if there is one, and otherwise times out immediately.
+	// How long to wait, in milliseconds. The default and the maximum are 366 days. With 0, a wait takes an unread signal
+	// if there is one, and otherwise times out immediately.
 	TimeoutMs *int64 `protobuf:"varint,4,opt,name=timeout_ms,json=timeoutMs,proto3,oneof" json:"timeout_ms,omitempty"`
 	// When to stop waiting, at most 366 days from now. You cannot combine this field with `timeout_ms`.
 	Deadline      *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=deadline,proto3" json:"deadline,omitempty"`
@@ -1049,7 +976,7 @@ type StepWait struct {
 
 func (x *StepWait) Reset() {
 	*x = StepWait{}
-	mi := &file_corvo_v1_step_proto_msgTypes[3]
+	mi := &file_corvo_v1_step_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1061,7 +988,7 @@ func (x *StepWait) String() string {
 func (*StepWait) ProtoMessage() {}
 
 func (x *StepWait) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_step_proto_msgTypes[3]
+	mi := &file_corvo_v1_step_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1074,7 +1001,7 @@ func (x *StepWait) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StepWait.ProtoReflect.Descriptor instead.
 func (*StepWait) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_step_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_step_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *StepWait) GetSignals() []string {
@@ -1084,9 +1011,9 @@ func (x *StepWait) GetSignals() []string {
 	return nil
 }
 
-func (x *StepWait) GetSteps() []string {
+func (x *StepWait) GetChildren() []string {
 	if x != nil {
-		return x.Steps
+		return x.Children
 	}
 	return nil
 }
@@ -1112,81 +1039,11 @@ func (x *StepWait) GetDeadline() *timestamppb.Timestamp {
 	return nil
 }
 
-// A child job whose result becomes the result of a step.
-type StepCall struct {
-	state protoimpl.MessageState `protogen:"open.v1"`
-	// The job to enqueue. A child is always a new job, so it cannot have `unique_key`, `idempotency_key`, `depends_on`,
-	// `chain` or `batch_id`. The child gets its parent's priority and group unless it has its own. It also gets its
-	// parent's tags, in addition to its own. The cost that the child reports also counts towards the cost limits and
-	// budgets of its parent and earlier ancestors.
-	Job *EnqueueRequest `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	// Lets the child keep running when its parent finishes. By default, an unfinished child is then cancelled.
-	Detached bool `protobuf:"varint,2,opt,name=detached,proto3" json:"detached,omitempty"`
-	// A string that the worker computes from the child's queue and payload, such as a hash, to detect a change to either.
-	// If the step was recorded with another fingerprint, the update fails with `STEP_CHANGED`. An empty fingerprint
-	// matches any fingerprint.
-	Fingerprint   string `protobuf:"bytes,3,opt,name=fingerprint,proto3" json:"fingerprint,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *StepCall) Reset() {
-	*x = StepCall{}
-	mi := &file_corvo_v1_step_proto_msgTypes[4]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *StepCall) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*StepCall) ProtoMessage() {}
-
-func (x *StepCall) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_step_proto_msgTypes[4]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use StepCall.ProtoReflect.Descriptor instead.
-func (*StepCall) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_step_proto_rawDescGZIP(), []int{4}
-}
-
-func (x *StepCall) GetJob() *EnqueueRequest {
-	if x != nil {
-		return x.Job
-	}
-	return nil
-}
-
-func (x *StepCall) GetDetached() bool {
-	if x != nil {
-		return x.Detached
-	}
-	return false
-}
-
-func (x *StepCall) GetFingerprint() string {
-	if x != nil {
-		return x.Fingerprint
-	}
-	return ""
-}
-
-// The condition on which a suspended job resumes.
+// A worker's offer to give up its lease until the job can go on.
 type Suspension struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The names of the recorded steps that the job is waiting for.
-	Steps []string `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
-	// How many of those steps must have finished. The default is 1.
+	// How many more steps must get their outcomes before the job wakes up. The default is 1. The job also wakes up when
+	// one of its functions can run again.
 	Count uint32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
 	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
 	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
@@ -1226,13 +1083,6 @@ func (*Suspension) Descriptor() ([]byte, []int) {
 	return file_corvo_v1_step_proto_rawDescGZIP(), []int{5}
 }
 
-func (x *Suspension) GetSteps() []string {
-	if x != nil {
-		return x.Steps
-	}
-	return nil
-}
-
 func (x *Suspension) GetCount() uint32 {
 	if x != nil {
 		return x.Count
@@ -1247,33 +1097,29 @@ func (x *Suspension) GetLimits() []*LimitReport {
 	return nil
 }
 
-// The steps to record for one running job.
+// What has happened in one running job. The server applies `finish`, `start`, and then `suspend` or `park`.
 type StepUpdate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the job.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The fencing token that you received with the job. The update is rejected without it.
 	Fence uint64 `protobuf:"varint,2,opt,name=fence,proto3" json:"fence,omitempty"`
-	// The steps to record, in order.
-	Steps []*StepWrite `protobuf:"bytes,3,rep,name=steps,proto3" json:"steps,omitempty"`
 	// The latest `cursor` that you received for this job. The response has the records that have changed since then.
-	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// Gives up the lease after recording the steps, without using up an attempt. The value names the steps that the job
-	// waits for. The job is `scheduled` until enough of them have finished, or `held` while it waits for a person's
-	// answer. If enough have already finished, the job becomes `pending`.
-	Suspend *Suspension `protobuf:"bytes,5,opt,name=suspend,proto3" json:"suspend,omitempty"`
-	// True if the job has running functions whose outcomes are not in this update. If an exceeded budget would hold the
-	// job, the result's `action` is then `snooze` instead, so that the work of those functions is not lost.
-	HasRunningSteps bool `protobuf:"varint,6,opt,name=has_running_steps,json=hasRunningSteps,proto3" json:"has_running_steps,omitempty"`
+	Cursor string `protobuf:"bytes,3,opt,name=cursor,proto3" json:"cursor,omitempty"`
+	// The functions that have ended, in order.
+	Finish []*StepFinish `protobuf:"bytes,4,rep,name=finish,proto3" json:"finish,omitempty"`
+	// The steps that have no record yet, and the open functions that the worker is not running, in order.
+	Start []*StepStart `protobuf:"bytes,5,rep,name=start,proto3" json:"start,omitempty"`
+	// Send this when nothing is running and no branch can move. The server suspends the job, without using an attempt,
+	// unless `cursor` is out of date, there is a function to run, or a step in `start` gets an outcome for the handler at
+	// once.
+	Suspend *Suspension `protobuf:"bytes,6,opt,name=suspend,proto3" json:"suspend,omitempty"`
+	// Describes a mistake in the handler's use of steps, and parks the job with this error. The lease that has just
+	// suspended the job can still send it. Text beyond 4 KiB is truncated.
+	Park string `protobuf:"bytes,7,opt,name=park,proto3" json:"park,omitempty"`
 	// If you start many child jobs over several updates, the number of steps that the later updates will add. This update
 	// is rejected if the total would exceed the limit on steps per job, so that no child job starts needlessly.
-	FurtherSteps uint32 `protobuf:"varint,7,opt,name=further_steps,json=furtherSteps,proto3" json:"further_steps,omitempty"`
-	// Reports that the worker suspended the job too early, because concurrent code in the handler was still about to call
-	// a step. The value is how many milliseconds after the start of the suspension that call came. Send it with
-	// `suspend`, or by itself afterwards with the same `fence`. The server wakes the job so that the step can run, and
-	// raises `linger_ms`, the time that a worker waits before it suspends the job. It does neither if `linger_ms` is
-	// already long enough for the reported delay.
-	LateMs        uint32 `protobuf:"varint,8,opt,name=late_ms,json=lateMs,proto3" json:"late_ms,omitempty"`
+	FurtherSteps  uint32 `protobuf:"varint,8,opt,name=further_steps,json=furtherSteps,proto3" json:"further_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1322,18 +1168,25 @@ func (x *StepUpdate) GetFence() uint64 {
 	return 0
 }
 
-func (x *StepUpdate) GetSteps() []*StepWrite {
-	if x != nil {
-		return x.Steps
-	}
-	return nil
-}
-
 func (x *StepUpdate) GetCursor() string {
 	if x != nil {
 		return x.Cursor
 	}
 	return ""
+}
+
+func (x *StepUpdate) GetFinish() []*StepFinish {
+	if x != nil {
+		return x.Finish
+	}
+	return nil
+}
+
+func (x *StepUpdate) GetStart() []*StepStart {
+	if x != nil {
+		return x.Start
+	}
+	return nil
 }
 
 func (x *StepUpdate) GetSuspend() *Suspension {
@@ -1343,23 +1196,16 @@ func (x *StepUpdate) GetSuspend() *Suspension {
 	return nil
 }
 
-func (x *StepUpdate) GetHasRunningSteps() bool {
+func (x *StepUpdate) GetPark() string {
 	if x != nil {
-		return x.HasRunningSteps
+		return x.Park
 	}
-	return false
+	return ""
 }
 
 func (x *StepUpdate) GetFurtherSteps() uint32 {
 	if x != nil {
 		return x.FurtherSteps
-	}
-	return 0
-}
-
-func (x *StepUpdate) GetLateMs() uint32 {
-	if x != nil {
-		return x.LateMs
 	}
 	return 0
 }
@@ -1423,39 +1269,22 @@ func (x *WriteStepsRequest) GetValidateOnly() bool {
 // The result of one job's update.
 type StepUpdateResult struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Why the update was rejected, in which case it changed nothing. The only other fields that are then set are `action`
-	// and `retry_after_ms`.
-	Error *FrameError `protobuf:"bytes,1,opt,name=error,proto3" json:"error,omitempty"`
-	// The job's state after the update. Unless it is `active`, the worker no longer has the lease, because the job was
-	// suspended or a budget has stopped it.
-	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	// What the worker has to do.
+	Action StepAction `protobuf:"varint,1,opt,name=action,proto3,enum=corvo.v1.StepAction" json:"action,omitempty"`
+	// Why the update was rejected. The only other fields that are then set are `action` and `retry_after_ms`.
+	Error *FrameError `protobuf:"bytes,2,opt,name=error,proto3" json:"error,omitempty"`
 	// The records that have changed since the update's `cursor`, including those that the update wrote.
 	Steps []*StepRecord `protobuf:"bytes,3,rep,name=steps,proto3" json:"steps,omitempty"`
 	// Pass this value with the job's next update, or to `ListSteps`.
 	Cursor string `protobuf:"bytes,4,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// A counter that increases with every change to one of the job's step records. This is its value at the point that
-	// `cursor` marks.
-	Version uint32 `protobuf:"varint,5,opt,name=version,proto3" json:"version,omitempty"`
 	// True if `steps` does not contain all of the step records that have changed. Call `ListSteps` with `cursor` to get
 	// the rest.
-	HasMore bool `protobuf:"varint,6,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
-	// How many more attempts the job has if this attempt fails. The count restarts when a step finishes.
-	AttemptsLeft int32 `protobuf:"varint,7,opt,name=attempts_left,json=attemptsLeft,proto3" json:"attempts_left,omitempty"`
-	// If `action` is `resend`, how many milliseconds to wait before you send the update again. If it is `snooze`, how
-	// many milliseconds to delay the job.
-	RetryAfterMs uint32 `protobuf:"varint,8,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
-	// What the worker has to do. Three actions can occur without an `error`, and each means that you must stop the
-	// handler. With `snooze`, a budget makes the job wait, so release it with a delay of `retry_after_ms`. With
-	// `lease_lost`, a budget has held or cancelled the job. With `suspended`, the job is waiting for its children. In all
-	// three cases, the step outcomes that you sent in `run` were recorded.
-	Action StepAction `protobuf:"varint,9,opt,name=action,proto3,enum=corvo.v1.StepAction" json:"action,omitempty"`
-	// True if the job has been asked to cancel. From then on, write each step with `begin` before you run its function,
-	// so that Corvo can cancel the step instead.
-	Cancelling bool `protobuf:"varint,10,opt,name=cancelling,proto3" json:"cancelling,omitempty"`
-	// How many milliseconds to wait for slow branches of the handler before you suspend the job. See `late_ms`.
-	LingerMs uint32 `protobuf:"varint,11,opt,name=linger_ms,json=lingerMs,proto3" json:"linger_ms,omitempty"`
-	// If a budget has stopped the job, this message for the worker's log says which budget it was.
-	StopReason    string `protobuf:"bytes,12,opt,name=stop_reason,json=stopReason,proto3" json:"stop_reason,omitempty"`
+	HasMore bool `protobuf:"varint,5,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
+	// The names of the steps in `start` whose functions the worker must run now. A function that is not listed waits for
+	// its backoff, a snooze or a budget. The job's cursor changes when it can run.
+	Run []string `protobuf:"bytes,6,rep,name=run,proto3" json:"run,omitempty"`
+	// If `action` is `resend`, how many milliseconds to wait before you send the update again.
+	RetryAfterMs  uint32 `protobuf:"varint,7,opt,name=retry_after_ms,json=retryAfterMs,proto3" json:"retry_after_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1490,18 +1319,18 @@ func (*StepUpdateResult) Descriptor() ([]byte, []int) {
 	return file_corvo_v1_step_proto_rawDescGZIP(), []int{8}
 }
 
+func (x *StepUpdateResult) GetAction() StepAction {
+	if x != nil {
+		return x.Action
+	}
+	return StepAction_STEP_ACTION_UNSPECIFIED
+}
+
 func (x *StepUpdateResult) GetError() *FrameError {
 	if x != nil {
 		return x.Error
 	}
 	return nil
-}
-
-func (x *StepUpdateResult) GetState() string {
-	if x != nil {
-		return x.State
-	}
-	return ""
 }
 
 func (x *StepUpdateResult) GetSteps() []*StepRecord {
@@ -1518,13 +1347,6 @@ func (x *StepUpdateResult) GetCursor() string {
 	return ""
 }
 
-func (x *StepUpdateResult) GetVersion() uint32 {
-	if x != nil {
-		return x.Version
-	}
-	return 0
-}
-
 func (x *StepUpdateResult) GetHasMore() bool {
 	if x != nil {
 		return x.HasMore
@@ -1532,11 +1354,11 @@ func (x *StepUpdateResult) GetHasMore() bool {
 	return false
 }
 
-func (x *StepUpdateResult) GetAttemptsLeft() int32 {
+func (x *StepUpdateResult) GetRun() []string {
 	if x != nil {
-		return x.AttemptsLeft
+		return x.Run
 	}
-	return 0
+	return nil
 }
 
 func (x *StepUpdateResult) GetRetryAfterMs() uint32 {
@@ -1544,34 +1366,6 @@ func (x *StepUpdateResult) GetRetryAfterMs() uint32 {
 		return x.RetryAfterMs
 	}
 	return 0
-}
-
-func (x *StepUpdateResult) GetAction() StepAction {
-	if x != nil {
-		return x.Action
-	}
-	return StepAction_STEP_ACTION_UNSPECIFIED
-}
-
-func (x *StepUpdateResult) GetCancelling() bool {
-	if x != nil {
-		return x.Cancelling
-	}
-	return false
-}
-
-func (x *StepUpdateResult) GetLingerMs() uint32 {
-	if x != nil {
-		return x.LingerMs
-	}
-	return 0
-}
-
-func (x *StepUpdateResult) GetStopReason() string {
-	if x != nil {
-		return x.StopReason
-	}
-	return ""
 }
 
 // The result of `WriteSteps`.
@@ -1759,21 +1553,13 @@ type ListStepsResponse struct {
 	Steps []*StepRecord `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
 	// Pass this value in a later request to get only the records that have changed.
 	Cursor string `protobuf:"bytes,2,opt,name=cursor,proto3" json:"cursor,omitempty"`
-	// A counter that increases with every change to one of the job's step records. This is its value at the point that
-	// `cursor` marks.
-	Version uint32 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
 	// True if there are more records than fit into one response. Repeat the request with `cursor` to get the rest.
 	HasMore bool `protobuf:"varint,4,opt,name=has_more,json=hasMore,proto3" json:"has_more,omitempty"`
-	// True if your cursor is no longer valid, for example because a retry has removed records. Discard the records that
+	// True if your cursor is no longer valid, for example because a new iteration has begun. Discard the records that
 	// you have, because this response starts from the beginning.
 	Restarted bool `protobuf:"varint,5,opt,name=restarted,proto3" json:"restarted,omitempty"`
 	// The job's unread signals, oldest first. They are listed only when `has_more` is false.
 	UnreadSignals []*UnreadSignal `protobuf:"bytes,6,rep,name=unread_signals,json=unreadSignals,proto3" json:"unread_signals,omitempty"`
-	// How many times each completed step was made to run again, keyed by step name. That happens when you retry the job,
-	// or when a reviewer sends it back with `RejectJob`. This number is the step's generation. Steps that are not listed
-	// have the generation 0. The generation is part of the step's idempotency key. This field is set only if you sent no
-	// `cursor`, or if `restarted` is true.
-	Generations map[string]uint32 `protobuf:"bytes,7,rep,name=generations,proto3" json:"generations,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1824,13 +1610,6 @@ func (x *ListStepsResponse) GetCursor() string {
 	return ""
 }
 
-func (x *ListStepsResponse) GetVersion() uint32 {
-	if x != nil {
-		return x.Version
-	}
-	return 0
-}
-
 func (x *ListStepsResponse) GetHasMore() bool {
 	if x != nil {
 		return x.HasMore
@@ -1852,13 +1631,6 @@ func (x *ListStepsResponse) GetUnreadSignals() []*UnreadSignal {
 	return nil
 }
 
-func (x *ListStepsResponse) GetGenerations() map[string]uint32 {
-	if x != nil {
-		return x.Generations
-	}
-	return nil
-}
-
 func (x *ListStepsResponse) GetLogIndex() uint64 {
 	if x != nil {
 		return x.LogIndex
@@ -1872,14 +1644,10 @@ type PreviewRetryRequest struct {
 	// The ID of the job.
 	// You can also identify the job by its key, as `idempotency:KEY` or `unique:QUEUE=KEY`.
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
-	// Previews a retry from this step.
-	FromStep string `protobuf:"bytes,2,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
-	// Previews a retry from the beginning.
-	FromStart bool `protobuf:"varint,3,opt,name=from_start,json=fromStart,proto3" json:"from_start,omitempty"`
-	// Previews a retry that keeps the results of all steps except the one in `from_step`.
-	KeepSteps bool `protobuf:"varint,4,opt,name=keep_steps,json=keepSteps,proto3" json:"keep_steps,omitempty"`
-	// Previews a retry that goes ahead although some of the job's work may not have been undone.
-	Force bool `protobuf:"varint,5,opt,name=force,proto3" json:"force,omitempty"`
+	// Previews a retry as a new job.
+	AsNew bool `protobuf:"varint,2,opt,name=as_new,json=asNew,proto3" json:"as_new,omitempty"`
+	// Previews a new job that starts at this step. It requires `as_new`.
+	FromStep string `protobuf:"bytes,3,opt,name=from_step,json=fromStep,proto3" json:"from_step,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
@@ -1925,32 +1693,18 @@ func (x *PreviewRetryRequest) GetJobId() string {
 	return ""
 }
 
+func (x *PreviewRetryRequest) GetAsNew() bool {
+	if x != nil {
+		return x.AsNew
+	}
+	return false
+}
+
 func (x *PreviewRetryRequest) GetFromStep() string {
 	if x != nil {
 		return x.FromStep
 	}
 	return ""
-}
-
-func (x *PreviewRetryRequest) GetFromStart() bool {
-	if x != nil {
-		return x.FromStart
-	}
-	return false
-}
-
-func (x *PreviewRetryRequest) GetKeepSteps() bool {
-	if x != nil {
-		return x.KeepSteps
-	}
-	return false
-}
-
-func (x *PreviewRetryRequest) GetForce() bool {
-	if x != nil {
-		return x.Force
-	}
-	return false
 }
 
 func (x *PreviewRetryRequest) GetMinIndex() uint64 {
@@ -1969,11 +1723,8 @@ type PreviewedStep struct {
 	Kind StepKind `protobuf:"varint,2,opt,name=kind,proto3,enum=corvo.v1.StepKind" json:"kind,omitempty"`
 	// The step's state before the retry.
 	State StepState `protobuf:"varint,3,opt,name=state,proto3,enum=corvo.v1.StepState" json:"state,omitempty"`
-	// True if the step's function gets a new idempotency key, so that other services perform its action a second time.
-	// The retry gives a new key to a completed function that runs again. It can also give one to a failed or cancelled
-	// function, if the handler went on to further steps afterwards. For a step that started a child job, this field is
-	// true if the retry starts a new child, and false if the same child resumes.
-	NewKey        bool `protobuf:"varint,4,opt,name=new_key,json=newKey,proto3" json:"new_key,omitempty"`
+	// True if the step's undo has completed.
+	Undone        bool `protobuf:"varint,4,opt,name=undone,proto3" json:"undone,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2029,9 +1780,9 @@ func (x *PreviewedStep) GetState() StepState {
 	return StepState_STEP_STATE_UNSPECIFIED
 }
 
-func (x *PreviewedStep) GetNewKey() bool {
+func (x *PreviewedStep) GetUndone() bool {
 	if x != nil {
-		return x.NewKey
+		return x.Undone
 	}
 	return false
 }
@@ -2403,7 +2154,12 @@ var File_corvo_v1_step_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_step_proto_rawDesc = "" +
 	"\n" +
-	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xa6\f\n" +
+	"\x13corvo/v1/step.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8e\x01\n" +
+	"\bStepUndo\x12\x1a\n" +
+	"\x04step\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04step\x12\x1c\n" +
+	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x121\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.UndoStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x15\n" +
+	"\x06job_id\x18\x04 \x01(\tR\x05jobId\"\x8e\t\n" +
 	"\n" +
 	"StepRecord\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
@@ -2411,24 +2167,23 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.StepStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12'\n" +
 	"\vresult_json\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\n" +
 	"resultJson\x12\x14\n" +
-	"\x05error\x18\x05 \x01(\tR\x05error\x12!\n" +
-	"\ferror_reason\x18\x06 \x01(\tR\verrorReason\x12#\n" +
-	"\rafter_version\x18\a \x01(\rR\fafterVersion\x12'\n" +
+	"\x05error\x18\x05 \x01(\tR\x05error\x12/\n" +
+	"\x06reason\x18\x06 \x01(\x0e2\x17.corvo.v1.FailureReasonR\x06reason\x12\x16\n" +
+	"\x06branch\x18\a \x01(\tR\x06branch\x12'\n" +
 	"\x0fcreated_version\x18\b \x01(\rR\x0ecreatedVersion\x12)\n" +
 	"\x10finished_version\x18\t \x01(\rR\x0ffinishedVersion\x129\n" +
 	"\n" +
 	"started_at\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12;\n" +
 	"\vfinished_at\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"finishedAt\x12\x18\n" +
-	"\aattempt\x18\f \x01(\x05R\aattempt\x12\x18\n" +
-	"\asignals\x18\r \x03(\tR\asignals\x12\x14\n" +
-	"\x05steps\x18\x0e \x03(\tR\x05steps\x12\x1a\n" +
+	"finishedAt\x12\x10\n" +
+	"\x03key\x18\f \x01(\tR\x03key\x12\x18\n" +
+	"\asignals\x18\r \x03(\tR\asignals\x12\x1a\n" +
+	"\bchildren\x18\x0e \x03(\tR\bchildren\x12\x1a\n" +
 	"\bquestion\x18\x0f \x01(\tR\bquestion\x126\n" +
-	"\bdeadline\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\bdeadline\x12/\n" +
-	"\atrigger\x18\x11 \x01(\x0e2\x15.corvo.v1.WaitTriggerR\atrigger\x12!\n" +
-	"\ftrigger_name\x18\x12 \x01(\tR\vtriggerName\x12\x1a\n" +
-	"\bapproved\x18\x13 \x01(\bR\bapproved\x12\x14\n" +
+	"\bdeadline\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\bdeadline\x12\x16\n" +
+	"\x06signal\x18\x11 \x01(\tR\x06signal\x12\x14\n" +
+	"\x05child\x18\x12 \x01(\tR\x05child\x12\x14\n" +
 	"\x05actor\x18\x14 \x01(\tR\x05actor\x12\x12\n" +
 	"\x04note\x18\x15 \x01(\tR\x04note\x12 \n" +
 	"\fchild_job_id\x18\x16 \x01(\tR\n" +
@@ -2437,99 +2192,76 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x05usage\x18\x18 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12!\n" +
 	"\freserved_usd\x18\x19 \x01(\x01R\vreservedUsd\x12%\n" +
 	"\x0ecost_estimated\x18\x1a \x01(\bR\rcostEstimated\x12\x1f\n" +
-	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12'\n" +
-	"\x0fhandled_version\x18\x1e \x01(\rR\x0ehandledVersion\x12)\n" +
-	"\x10received_version\x18\x1f \x01(\rR\x0freceivedVersion\x12 \n" +
-	"\vfingerprint\x18  \x01(\tR\vfingerprint\x12\x1a\n" +
-	"\bfailures\x18! \x01(\rR\bfailures\x12!\n" +
-	"\fmax_attempts\x18\" \x01(\rR\vmaxAttempts\x12\x1a\n" +
-	"\binserted\x18# \x01(\bR\binserted\x12'\n" +
-	"\x0fskipped_signals\x18$ \x01(\rR\x0eskippedSignals\x12$\n" +
-	"\runcancellable\x18% \x01(\bR\runcancellable\x122\n" +
-	"\x15child_undo_unfinished\x18& \x01(\bR\x13childUndoUnfinished\x12\x19\n" +
-	"\bundo_key\x18' \x01(\tR\aundoKey\x12!\n" +
-	"\fundo_version\x18( \x01(\rR\vundoVersion\x12'\n" +
-	"\x0fblocks_rollback\x18) \x01(\bR\x0eblocksRollback\x122\n" +
-	"\x15child_checked_version\x18* \x01(\rR\x13childCheckedVersion\x12&\n" +
-	"\x0fchild_has_undos\x18+ \x01(\bR\rchildHasUndos\x12!\n" +
-	"\fchild_undone\x18- \x01(\bR\vchildUndone\"\xbe\x04\n" +
-	"\tStepWrite\x12\x1d\n" +
-	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12#\n" +
-	"\rafter_version\x18\x02 \x01(\rR\fafterVersion\x12'\n" +
-	"\x03run\x18\x03 \x01(\v2\x15.corvo.v1.StepOutcomeR\x03run\x12&\n" +
-	"\x04wait\x18\x04 \x01(\v2\x12.corvo.v1.StepWaitR\x04wait\x12&\n" +
-	"\x04call\x18\x05 \x01(\v2\x12.corvo.v1.StepCallR\x04call\x127\n" +
+	"\ahold_id\x18\x1b \x01(\tB\x06\x8a\xb5\x18\x02@\x01R\x06holdId\x12 \n" +
+	"\vfingerprint\x18\x1c \x01(\tR\vfingerprint\x12\x1a\n" +
+	"\bfailures\x18\x1d \x01(\rR\bfailures\x12!\n" +
+	"\fmax_attempts\x18\x1e \x01(\rR\vmaxAttempts\x12\x12\n" +
+	"\x04runs\x18\x1f \x01(\rR\x04runs\x12 \n" +
+	"\vconcurrency\x18  \x01(\rR\vconcurrency\x12\"\n" +
+	"\firreversible\x18! \x01(\bR\firreversible\x12(\n" +
+	"\x05undos\x18\" \x03(\v2\x12.corvo.v1.StepUndoR\x05undos\"\xf0\x03\n" +
+	"\tStepStart\x12\x1d\n" +
+	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12\x1f\n" +
+	"\x06branch\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\x06branch\x12&\n" +
+	"\x04kind\x18\x03 \x01(\x0e2\x12.corvo.v1.StepKindR\x04kind\x12(\n" +
+	"\vfingerprint\x18\x04 \x01(\tB\x06\x8a\xb5\x18\x02`@R\vfingerprint\x120\n" +
+	"\fmax_attempts\x18\x05 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00@\x8f@R\vmaxAttempts\x127\n" +
 	"\vreserve_usd\x18\x06 \x01(\x01B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x80\x84.AR\n" +
-	"reserveUsd\x12-\n" +
-	"\x06settle\x18\a \x01(\v2\x15.corvo.v1.UsageReportR\x06settle\x12\x18\n" +
-	"\ahandled\x18\n" +
-	" \x01(\bR\ahandled\x12\x14\n" +
-	"\x05begin\x18\v \x01(\bR\x05begin\x12\x16\n" +
-	"\x06cancel\x18\f \x01(\bR\x06cancel\x12,\n" +
-	"\vskip_signal\x18\r \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\n" +
-	"skipSignal\x120\n" +
-	"\fmax_attempts\x18\x0e \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00@\x8f@R\vmaxAttempts\x12\x1a\n" +
-	"\binserted\x18\x0f \x01(\bR\binserted\x12$\n" +
-	"\runcancellable\x18\x10 \x01(\bR\runcancellable\x12\"\n" +
-	"\bundo_key\x18\x11 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x04R\aundoKey\"\xc9\x02\n" +
-	"\vStepOutcome\x12,\n" +
-	"\vresult_json\x18\x01 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\n" +
-	"resultJson\x12!\n" +
-	"\x05error\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\x05error\x12;\n" +
-	"\vduration_ms\x18\x03 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBR\n" +
-	"durationMs\x12+\n" +
-	"\x05usage\x18\x04 \x01(\v2\x15.corvo.v1.UsageReportR\x05usage\x12\x1c\n" +
-	"\tretryable\x18\x05 \x01(\bR\tretryable\x12a\n" +
-	"\ferror_reason\x18\x06 \x01(\tB>\x8a\xb5\x18:\x8a\x01\tTIMED_OUT\x8a\x01\tTOO_LARGE\x8a\x01\fINVALID_JSON\x8a\x01\x10BRANCH_ABANDONEDR\verrorReason\"\x8a\x02\n" +
+	"reserveUsd\x12,\n" +
+	"\x04undo\x18\a \x01(\v2\x18.corvo.v1.EnqueueRequestR\x04undo\x12\"\n" +
+	"\firreversible\x18\b \x01(\bR\firreversible\x12&\n" +
+	"\x04wait\x18\t \x01(\v2\x12.corvo.v1.StepWaitR\x04wait\x12.\n" +
+	"\x05child\x18\n" +
+	" \x01(\v2\x18.corvo.v1.EnqueueRequestR\x05child\x12\x1a\n" +
+	"\bdetached\x18\v \x01(\bR\bdetached\x12 \n" +
+	"\vconcurrency\x18\f \x01(\rR\vconcurrency\"\xbe\x02\n" +
+	"\n" +
+	"StepFinish\x12\x1d\n" +
+	"\x04name\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xff\x01R\x04name\x12\x10\n" +
+	"\x03run\x18\x02 \x01(\rR\x03run\x12,\n" +
+	"\vresult_json\x18\x03 \x01(\tB\v\x8a\xb5\x18\a\b\x018\x01\xc8\x01\x01R\n" +
+	"resultJson\x12&\n" +
+	"\x05error\x18\x04 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 H\x00R\x05error\x88\x01\x01\x12\x18\n" +
+	"\adiscard\x18\x05 \x01(\bR\adiscard\x12E\n" +
+	"\x0eretry_after_ms\x18\x06 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBH\x01R\fretryAfterMs\x88\x01\x01\x12+\n" +
+	"\x05usage\x18\a \x01(\v2\x15.corvo.v1.UsageReportR\x05usageB\b\n" +
+	"\x06_errorB\x11\n" +
+	"\x0f_retry_after_ms\"\x90\x02\n" +
 	"\bStepWait\x12(\n" +
 	"\asignals\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
-	"hd\xa2\x01\x05X\x01`\xff\x01R\asignals\x12%\n" +
-	"\x05steps\x18\x02 \x03(\tB\x0f\x8a\xb5\x18\vh\xe8\a\xa2\x01\x05X\x01`\xff\x01R\x05steps\x12&\n" +
+	"hd\xa2\x01\x05X\x01`\xff\x01R\asignals\x12+\n" +
+	"\bchildren\x18\x02 \x03(\tB\x0f\x8a\xb5\x18\vh\xe8\a\xa2\x01\x05X\x01`\xff\x01R\bchildren\x12&\n" +
 	"\bquestion\x18\x03 \x01(\tB\n" +
 	"\x8a\xb5\x18\x06`\x80 \xb8\x01\x01R\bquestion\x12>\n" +
 	"\n" +
 	"timeout_ms\x18\x04 \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBH\x00R\ttimeoutMs\x88\x01\x01\x126\n" +
 	"\bdeadline\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\bdeadlineB\r\n" +
-	"\v_timeout_ms\"|\n" +
-	"\bStepCall\x12*\n" +
-	"\x03job\x18\x01 \x01(\v2\x18.corvo.v1.EnqueueRequestR\x03job\x12\x1a\n" +
-	"\bdetached\x18\x02 \x01(\bR\bdetached\x12(\n" +
-	"\vfingerprint\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02`@R\vfingerprint\"\x94\x01\n" +
+	"\v_timeout_ms\"k\n" +
 	"\n" +
-	"Suspension\x12'\n" +
-	"\x05steps\x18\x01 \x03(\tB\x11\x8a\xb5\x18\rX\x01h\x90N\xa2\x01\x05X\x01`\xff\x01R\x05steps\x12#\n" +
+	"Suspension\x12#\n" +
 	"\x05count\x18\x02 \x01(\rB\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x00\x88\xc3@R\x05count\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\"\xba\x02\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\"\xc3\x02\n" +
 	"\n" +
 	"StepUpdate\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\x14\n" +
-	"\x05fence\x18\x02 \x01(\x04R\x05fence\x122\n" +
-	"\x05steps\x18\x03 \x03(\v2\x13.corvo.v1.StepWriteB\a\x8a\xb5\x18\x03h\x90NR\x05steps\x12\x1f\n" +
-	"\x06cursor\x18\x04 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x12.\n" +
-	"\asuspend\x18\x05 \x01(\v2\x14.corvo.v1.SuspensionR\asuspend\x12*\n" +
-	"\x11has_running_steps\x18\x06 \x01(\bR\x0fhasRunningSteps\x12#\n" +
-	"\rfurther_steps\x18\a \x01(\rR\ffurtherSteps\x12!\n" +
-	"\alate_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\x06lateMs\"~\n" +
+	"\x05fence\x18\x02 \x01(\x04R\x05fence\x12\x1f\n" +
+	"\x06cursor\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\x06cursor\x125\n" +
+	"\x06finish\x18\x04 \x03(\v2\x14.corvo.v1.StepFinishB\a\x8a\xb5\x18\x03h\x90NR\x06finish\x122\n" +
+	"\x05start\x18\x05 \x03(\v2\x13.corvo.v1.StepStartB\a\x8a\xb5\x18\x03h\x90NR\x05start\x12.\n" +
+	"\asuspend\x18\x06 \x01(\v2\x14.corvo.v1.SuspensionR\asuspend\x12\x1f\n" +
+	"\x04park\x18\a \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\x04park\x12#\n" +
+	"\rfurther_steps\x18\b \x01(\rR\ffurtherSteps\"~\n" +
 	"\x11WriteStepsRequest\x12;\n" +
 	"\aupdates\x18\x01 \x03(\v2\x14.corvo.v1.StepUpdateB\v\x8a\xb5\x18\aP\x01X\x01h\xe8\aR\aupdates\x12$\n" +
-	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\xb8\x03\n" +
-	"\x10StepUpdateResult\x12*\n" +
-	"\x05error\x18\x01 \x01(\v2\x14.corvo.v1.FrameErrorR\x05error\x12\x14\n" +
-	"\x05state\x18\x02 \x01(\tR\x05state\x12*\n" +
+	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"\x8d\x02\n" +
+	"\x10StepUpdateResult\x12,\n" +
+	"\x06action\x18\x01 \x01(\x0e2\x14.corvo.v1.StepActionR\x06action\x12*\n" +
+	"\x05error\x18\x02 \x01(\v2\x14.corvo.v1.FrameErrorR\x05error\x12*\n" +
 	"\x05steps\x18\x03 \x03(\v2\x14.corvo.v1.StepRecordR\x05steps\x12\x16\n" +
-	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12\x18\n" +
-	"\aversion\x18\x05 \x01(\rR\aversion\x12\x19\n" +
-	"\bhas_more\x18\x06 \x01(\bR\ahasMore\x12#\n" +
-	"\rattempts_left\x18\a \x01(\x05R\fattemptsLeft\x12.\n" +
-	"\x0eretry_after_ms\x18\b \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\x12,\n" +
-	"\x06action\x18\t \x01(\x0e2\x14.corvo.v1.StepActionR\x06action\x12\x1e\n" +
-	"\n" +
-	"cancelling\x18\n" +
-	" \x01(\bR\n" +
-	"cancelling\x12%\n" +
-	"\tlinger_ms\x18\v \x01(\rB\b\x8a\xb5\x18\x042\x02msR\blingerMs\x12\x1f\n" +
-	"\vstop_reason\x18\f \x01(\tR\n" +
-	"stopReason\"Z\n" +
+	"\x06cursor\x18\x04 \x01(\tR\x06cursor\x12\x19\n" +
+	"\bhas_more\x18\x05 \x01(\bR\ahasMore\x12\x10\n" +
+	"\x03run\x18\x06 \x03(\tR\x03run\x12.\n" +
+	"\x0eretry_after_ms\x18\a \x01(\rB\b\x8a\xb5\x18\x042\x02msR\fretryAfterMs\"Z\n" +
 	"\x12WriteStepsResponse\x12<\n" +
 	"\aresults\x18\x01 \x03(\v2\x1a.corvo.v1.StepUpdateResultB\x06\x8a\xb5\x18\x02\x18\x01R\aresults:\x06\x9a\xb5\x18\x02\b\x01\"s\n" +
 	"\x10ListStepsRequest\x12 \n" +
@@ -2540,33 +2272,24 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12%\n" +
 	"\n" +
 	"value_json\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\tvalueJson\x123\n" +
-	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt:\x06\x9a\xb5\x18\x02\b\x01\"\x9f\x03\n" +
+	"\asent_at\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x06sentAt:\x06\x9a\xb5\x18\x02\b\x01\"\xf5\x01\n" +
 	"\x11ListStepsResponse\x122\n" +
 	"\x05steps\x18\x01 \x03(\v2\x14.corvo.v1.StepRecordB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12\x16\n" +
-	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x18\n" +
-	"\aversion\x18\x03 \x01(\rR\aversion\x12\x19\n" +
+	"\x06cursor\x18\x02 \x01(\tR\x06cursor\x12\x19\n" +
 	"\bhas_more\x18\x04 \x01(\bR\ahasMore\x12\x1c\n" +
 	"\trestarted\x18\x05 \x01(\bR\trestarted\x12=\n" +
-	"\x0eunread_signals\x18\x06 \x03(\v2\x16.corvo.v1.UnreadSignalR\runreadSignals\x12N\n" +
-	"\vgenerations\x18\a \x03(\v2,.corvo.v1.ListStepsResponse.GenerationsEntryR\vgenerations\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x1a>\n" +
-	"\x10GenerationsEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xcf\x01\n" +
+	"\x0eunread_signals\x18\x06 \x03(\v2\x16.corvo.v1.UnreadSignalR\runreadSignals\x12\x1c\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x92\x01\n" +
 	"\x13PreviewRetryRequest\x12 \n" +
-	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12$\n" +
-	"\tfrom_step\x18\x02 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bfromStep\x12\x1d\n" +
-	"\n" +
-	"from_start\x18\x03 \x01(\bR\tfromStart\x12\x1d\n" +
-	"\n" +
-	"keep_steps\x18\x04 \x01(\bR\tkeepSteps\x12\x14\n" +
-	"\x05force\x18\x05 \x01(\bR\x05force\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa7\x01\n" +
+	"\x06job_id\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\xf0\x02\x01R\x05jobId\x12\x15\n" +
+	"\x06as_new\x18\x02 \x01(\bR\x05asNew\x12$\n" +
+	"\tfrom_step\x18\x03 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\bfromStep\x12\x1c\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa6\x01\n" +
 	"\rPreviewedStep\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12.\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x12.corvo.v1.StepKindB\x06\x8a\xb5\x18\x02\x18\x01R\x04kind\x121\n" +
-	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.StepStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x17\n" +
-	"\anew_key\x18\x04 \x01(\bR\x06newKey\"\xc4\x01\n" +
+	"\x05state\x18\x03 \x01(\x0e2\x13.corvo.v1.StepStateB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x16\n" +
+	"\x06undone\x18\x04 \x01(\bR\x06undone\"\xc4\x01\n" +
 	"\x14PreviewRetryResponse\x12F\n" +
 	"\x0erepeated_steps\x18\x01 \x03(\v2\x17.corvo.v1.PreviewedStepB\x06\x8a\xb5\x18\x02\x18\x01R\rrepeatedSteps\x12>\n" +
 	"\n" +
@@ -2596,36 +2319,38 @@ const file_corvo_v1_step_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\"b\n" +
 	"\x15DeleteSignalsResponse\x12 \n" +
 	"\adeleted\x18\x01 \x01(\rB\x06\x8a\xb5\x18\x02\x18\x01R\adeleted\x12'\n" +
-	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId*\x90\x01\n" +
+	"\x0fresolved_job_id\x18\xc1\x01 \x01(\tR\rresolvedJobId*\xcc\x01\n" +
 	"\bStepKind\x12\x19\n" +
 	"\x15STEP_KIND_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rSTEP_KIND_RUN\x10\x01\x12\x12\n" +
 	"\x0eSTEP_KIND_WAIT\x10\x02\x12\x12\n" +
 	"\x0eSTEP_KIND_CALL\x10\x03\x12\x16\n" +
-	"\x12STEP_KIND_QUESTION\x10\x04\x12\x16\n" +
-	"\x12STEP_KIND_ROLLBACK\x10\x05*\x87\x01\n" +
+	"\x12STEP_KIND_QUESTION\x10\x04\x12\x13\n" +
+	"\x0fSTEP_KIND_SLEEP\x10\x05\x12\x13\n" +
+	"\x0fSTEP_KIND_START\x10\x06\x12\x13\n" +
+	"\x0fSTEP_KIND_GROUP\x10\a\x12\x13\n" +
+	"\x0fSTEP_KIND_PATCH\x10\b*\x87\x01\n" +
 	"\tStepState\x12\x1a\n" +
 	"\x16STEP_STATE_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fSTEP_STATE_OPEN\x10\x01\x12\x18\n" +
 	"\x14STEP_STATE_COMPLETED\x10\x02\x12\x15\n" +
 	"\x11STEP_STATE_FAILED\x10\x03\x12\x18\n" +
-	"\x14STEP_STATE_CANCELLED\x10\x04*\x8e\x01\n" +
-	"\vWaitTrigger\x12\x1c\n" +
-	"\x18WAIT_TRIGGER_UNSPECIFIED\x10\x00\x12\x17\n" +
-	"\x13WAIT_TRIGGER_SIGNAL\x10\x01\x12\x15\n" +
-	"\x11WAIT_TRIGGER_STEP\x10\x02\x12\x17\n" +
-	"\x13WAIT_TRIGGER_ANSWER\x10\x03\x12\x18\n" +
-	"\x14WAIT_TRIGGER_TIMEOUT\x10\x04*\xda\x01\n" +
+	"\x14STEP_STATE_CANCELLED\x10\x04*\xa1\x01\n" +
+	"\tUndoState\x12\x1a\n" +
+	"\x16UNDO_STATE_UNSPECIFIED\x10\x00\x12\x17\n" +
+	"\x13UNDO_STATE_RECORDED\x10\x01\x12\x16\n" +
+	"\x12UNDO_STATE_STARTED\x10\x02\x12\x18\n" +
+	"\x14UNDO_STATE_COMPLETED\x10\x03\x12\x15\n" +
+	"\x11UNDO_STATE_FAILED\x10\x04\x12\x16\n" +
+	"\x12UNDO_STATE_SKIPPED\x10\x05*\xa4\x01\n" +
 	"\n" +
 	"StepAction\x12\x1b\n" +
 	"\x17STEP_ACTION_UNSPECIFIED\x10\x00\x12\x16\n" +
-	"\x12STEP_ACTION_RESEND\x10\x01\x12\x16\n" +
-	"\x12STEP_ACTION_SNOOZE\x10\x02\x12\x14\n" +
-	"\x10STEP_ACTION_FAIL\x10\x03\x12\x17\n" +
-	"\x13STEP_ACTION_DISCARD\x10\x04\x12\x1a\n" +
-	"\x16STEP_ACTION_LEASE_LOST\x10\x05\x12\x19\n" +
-	"\x15STEP_ACTION_FAIL_STEP\x10\x06\x12\x19\n" +
-	"\x15STEP_ACTION_SUSPENDED\x10\a2\x90\x06\n" +
+	"\x12STEP_ACTION_RESEND\x10\x01\x12\x14\n" +
+	"\x10STEP_ACTION_PARK\x10\x02\x12\x14\n" +
+	"\x10STEP_ACTION_STOP\x10\x03\x12\x19\n" +
+	"\x15STEP_ACTION_SUSPENDED\x10\x04\x12\x1a\n" +
+	"\x16STEP_ACTION_LEASE_LOST\x10\x052\x90\x06\n" +
 	"\vStepService\x12\x96\x01\n" +
 	"\n" +
 	"WriteSteps\x12\x1b.corvo.v1.WriteStepsRequest\x1a\x1c.corvo.v1.WriteStepsResponse\"M\x92\xb5\x18\f2\n" +
@@ -2653,17 +2378,17 @@ func file_corvo_v1_step_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_step_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_corvo_v1_step_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_corvo_v1_step_proto_goTypes = []any{
 	(StepKind)(0),                 // 0: corvo.v1.StepKind
 	(StepState)(0),                // 1: corvo.v1.StepState
-	(WaitTrigger)(0),              // 2: corvo.v1.WaitTrigger
+	(UndoState)(0),                // 2: corvo.v1.UndoState
 	(StepAction)(0),               // 3: corvo.v1.StepAction
-	(*StepRecord)(nil),            // 4: corvo.v1.StepRecord
-	(*StepWrite)(nil),             // 5: corvo.v1.StepWrite
-	(*StepOutcome)(nil),           // 6: corvo.v1.StepOutcome
-	(*StepWait)(nil),              // 7: corvo.v1.StepWait
-	(*StepCall)(nil),              // 8: corvo.v1.StepCall
+	(*StepUndo)(nil),              // 4: corvo.v1.StepUndo
+	(*StepRecord)(nil),            // 5: corvo.v1.StepRecord
+	(*StepStart)(nil),             // 6: corvo.v1.StepStart
+	(*StepFinish)(nil),            // 7: corvo.v1.StepFinish
+	(*StepWait)(nil),              // 8: corvo.v1.StepWait
 	(*Suspension)(nil),            // 9: corvo.v1.Suspension
 	(*StepUpdate)(nil),            // 10: corvo.v1.StepUpdate
 	(*WriteStepsRequest)(nil),     // 11: corvo.v1.WriteStepsRequest
@@ -2679,7 +2404,7 @@ var file_corvo_v1_step_proto_goTypes = []any{
 	(*SignalJobResponse)(nil),     // 21: corvo.v1.SignalJobResponse
 	(*DeleteSignalsRequest)(nil),  // 22: corvo.v1.DeleteSignalsRequest
 	(*DeleteSignalsResponse)(nil), // 23: corvo.v1.DeleteSignalsResponse
-	nil,                           // 24: corvo.v1.ListStepsResponse.GenerationsEntry
+	(FailureReason)(0),            // 24: corvo.v1.FailureReason
 	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
 	(*UsageReport)(nil),           // 26: corvo.v1.UsageReport
 	(*EnqueueRequest)(nil),        // 27: corvo.v1.EnqueueRequest
@@ -2687,51 +2412,52 @@ var file_corvo_v1_step_proto_goTypes = []any{
 	(*FrameError)(nil),            // 29: corvo.v1.FrameError
 }
 var file_corvo_v1_step_proto_depIdxs = []int32{
-	0,  // 0: corvo.v1.StepRecord.kind:type_name -> corvo.v1.StepKind
-	1,  // 1: corvo.v1.StepRecord.state:type_name -> corvo.v1.StepState
-	25, // 2: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
-	25, // 3: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
-	25, // 4: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
-	2,  // 5: corvo.v1.StepRecord.trigger:type_name -> corvo.v1.WaitTrigger
-	26, // 6: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
-	6,  // 7: corvo.v1.StepWrite.run:type_name -> corvo.v1.StepOutcome
-	7,  // 8: corvo.v1.StepWrite.wait:type_name -> corvo.v1.StepWait
-	8,  // 9: corvo.v1.StepWrite.call:type_name -> corvo.v1.StepCall
-	26, // 10: corvo.v1.StepWrite.settle:type_name -> corvo.v1.UsageReport
-	26, // 11: corvo.v1.StepOutcome.usage:type_name -> corvo.v1.UsageReport
-	25, // 12: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
-	27, // 13: corvo.v1.StepCall.job:type_name -> corvo.v1.EnqueueRequest
-	28, // 14: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
-	5,  // 15: corvo.v1.StepUpdate.steps:type_name -> corvo.v1.StepWrite
-	9,  // 16: corvo.v1.StepUpdate.suspend:type_name -> corvo.v1.Suspension
-	10, // 17: corvo.v1.WriteStepsRequest.updates:type_name -> corvo.v1.StepUpdate
-	29, // 18: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
-	4,  // 19: corvo.v1.StepUpdateResult.steps:type_name -> corvo.v1.StepRecord
+	2,  // 0: corvo.v1.StepUndo.state:type_name -> corvo.v1.UndoState
+	0,  // 1: corvo.v1.StepRecord.kind:type_name -> corvo.v1.StepKind
+	1,  // 2: corvo.v1.StepRecord.state:type_name -> corvo.v1.StepState
+	24, // 3: corvo.v1.StepRecord.reason:type_name -> corvo.v1.FailureReason
+	25, // 4: corvo.v1.StepRecord.started_at:type_name -> google.protobuf.Timestamp
+	25, // 5: corvo.v1.StepRecord.finished_at:type_name -> google.protobuf.Timestamp
+	25, // 6: corvo.v1.StepRecord.deadline:type_name -> google.protobuf.Timestamp
+	26, // 7: corvo.v1.StepRecord.usage:type_name -> corvo.v1.UsageReport
+	4,  // 8: corvo.v1.StepRecord.undos:type_name -> corvo.v1.StepUndo
+	0,  // 9: corvo.v1.StepStart.kind:type_name -> corvo.v1.StepKind
+	27, // 10: corvo.v1.StepStart.undo:type_name -> corvo.v1.EnqueueRequest
+	8,  // 11: corvo.v1.StepStart.wait:type_name -> corvo.v1.StepWait
+	27, // 12: corvo.v1.StepStart.child:type_name -> corvo.v1.EnqueueRequest
+	26, // 13: corvo.v1.StepFinish.usage:type_name -> corvo.v1.UsageReport
+	25, // 14: corvo.v1.StepWait.deadline:type_name -> google.protobuf.Timestamp
+	28, // 15: corvo.v1.Suspension.limits:type_name -> corvo.v1.LimitReport
+	7,  // 16: corvo.v1.StepUpdate.finish:type_name -> corvo.v1.StepFinish
+	6,  // 17: corvo.v1.StepUpdate.start:type_name -> corvo.v1.StepStart
+	9,  // 18: corvo.v1.StepUpdate.suspend:type_name -> corvo.v1.Suspension
+	10, // 19: corvo.v1.WriteStepsRequest.updates:type_name -> corvo.v1.StepUpdate
 	3,  // 20: corvo.v1.StepUpdateResult.action:type_name -> corvo.v1.StepAction
-	12, // 21: corvo.v1.WriteStepsResponse.results:type_name -> corvo.v1.StepUpdateResult
-	25, // 22: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
-	4,  // 23: corvo.v1.ListStepsResponse.steps:type_name -> corvo.v1.StepRecord
-	15, // 24: corvo.v1.ListStepsResponse.unread_signals:type_name -> corvo.v1.UnreadSignal
-	24, // 25: corvo.v1.ListStepsResponse.generations:type_name -> corvo.v1.ListStepsResponse.GenerationsEntry
-	0,  // 26: corvo.v1.PreviewedStep.kind:type_name -> corvo.v1.StepKind
-	1,  // 27: corvo.v1.PreviewedStep.state:type_name -> corvo.v1.StepState
-	18, // 28: corvo.v1.PreviewRetryResponse.repeated_steps:type_name -> corvo.v1.PreviewedStep
-	18, // 29: corvo.v1.PreviewRetryResponse.kept_steps:type_name -> corvo.v1.PreviewedStep
-	11, // 30: corvo.v1.StepService.WriteSteps:input_type -> corvo.v1.WriteStepsRequest
-	14, // 31: corvo.v1.StepService.ListSteps:input_type -> corvo.v1.ListStepsRequest
-	17, // 32: corvo.v1.StepService.PreviewRetry:input_type -> corvo.v1.PreviewRetryRequest
-	20, // 33: corvo.v1.StepService.SignalJob:input_type -> corvo.v1.SignalJobRequest
-	22, // 34: corvo.v1.StepService.DeleteSignals:input_type -> corvo.v1.DeleteSignalsRequest
-	13, // 35: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
-	16, // 36: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
-	19, // 37: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
-	21, // 38: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
-	23, // 39: corvo.v1.StepService.DeleteSignals:output_type -> corvo.v1.DeleteSignalsResponse
-	35, // [35:40] is the sub-list for method output_type
-	30, // [30:35] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	29, // 21: corvo.v1.StepUpdateResult.error:type_name -> corvo.v1.FrameError
+	5,  // 22: corvo.v1.StepUpdateResult.steps:type_name -> corvo.v1.StepRecord
+	12, // 23: corvo.v1.WriteStepsResponse.results:type_name -> corvo.v1.StepUpdateResult
+	25, // 24: corvo.v1.UnreadSignal.sent_at:type_name -> google.protobuf.Timestamp
+	5,  // 25: corvo.v1.ListStepsResponse.steps:type_name -> corvo.v1.StepRecord
+	15, // 26: corvo.v1.ListStepsResponse.unread_signals:type_name -> corvo.v1.UnreadSignal
+	0,  // 27: corvo.v1.PreviewedStep.kind:type_name -> corvo.v1.StepKind
+	1,  // 28: corvo.v1.PreviewedStep.state:type_name -> corvo.v1.StepState
+	18, // 29: corvo.v1.PreviewRetryResponse.repeated_steps:type_name -> corvo.v1.PreviewedStep
+	18, // 30: corvo.v1.PreviewRetryResponse.kept_steps:type_name -> corvo.v1.PreviewedStep
+	11, // 31: corvo.v1.StepService.WriteSteps:input_type -> corvo.v1.WriteStepsRequest
+	14, // 32: corvo.v1.StepService.ListSteps:input_type -> corvo.v1.ListStepsRequest
+	17, // 33: corvo.v1.StepService.PreviewRetry:input_type -> corvo.v1.PreviewRetryRequest
+	20, // 34: corvo.v1.StepService.SignalJob:input_type -> corvo.v1.SignalJobRequest
+	22, // 35: corvo.v1.StepService.DeleteSignals:input_type -> corvo.v1.DeleteSignalsRequest
+	13, // 36: corvo.v1.StepService.WriteSteps:output_type -> corvo.v1.WriteStepsResponse
+	16, // 37: corvo.v1.StepService.ListSteps:output_type -> corvo.v1.ListStepsResponse
+	19, // 38: corvo.v1.StepService.PreviewRetry:output_type -> corvo.v1.PreviewRetryResponse
+	21, // 39: corvo.v1.StepService.SignalJob:output_type -> corvo.v1.SignalJobResponse
+	23, // 40: corvo.v1.StepService.DeleteSignals:output_type -> corvo.v1.DeleteSignalsResponse
+	36, // [36:41] is the sub-list for method output_type
+	31, // [31:36] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_step_proto_init() }
@@ -2742,13 +2468,14 @@ func file_corvo_v1_step_proto_init() {
 	file_corvo_v1_flow_proto_init()
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_step_proto_msgTypes[3].OneofWrappers = []any{}
+	file_corvo_v1_step_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_step_proto_rawDesc), len(file_corvo_v1_step_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   21,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

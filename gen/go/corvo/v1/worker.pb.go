@@ -171,6 +171,136 @@ func (AckOutcome) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{1}
 }
 
+// Why a step has failed, or why a handler has given up. All reasons except `exhausted` are decisions.
+type FailureReason int32
+
+const (
+	// There is no failure, or it is an ordinary error.
+	FailureReason_FAILURE_REASON_UNSPECIFIED FailureReason = 0
+	// The code has given up.
+	FailureReason_FAILURE_REASON_DISCARDED FailureReason = 1
+	// A person has said no.
+	FailureReason_FAILURE_REASON_REJECTED FailureReason = 2
+	// A wait or a question has reached its deadline.
+	FailureReason_FAILURE_REASON_TIMED_OUT FailureReason = 3
+	// A child job was cancelled or deleted.
+	FailureReason_FAILURE_REASON_CANCELLED FailureReason = 4
+	// A function has run out of attempts, or a child job has failed without a decision.
+	FailureReason_FAILURE_REASON_EXHAUSTED FailureReason = 5
+)
+
+// Enum value maps for FailureReason.
+var (
+	FailureReason_name = map[int32]string{
+		0: "FAILURE_REASON_UNSPECIFIED",
+		1: "FAILURE_REASON_DISCARDED",
+		2: "FAILURE_REASON_REJECTED",
+		3: "FAILURE_REASON_TIMED_OUT",
+		4: "FAILURE_REASON_CANCELLED",
+		5: "FAILURE_REASON_EXHAUSTED",
+	}
+	FailureReason_value = map[string]int32{
+		"FAILURE_REASON_UNSPECIFIED": 0,
+		"FAILURE_REASON_DISCARDED":   1,
+		"FAILURE_REASON_REJECTED":    2,
+		"FAILURE_REASON_TIMED_OUT":   3,
+		"FAILURE_REASON_CANCELLED":   4,
+		"FAILURE_REASON_EXHAUSTED":   5,
+	}
+)
+
+func (x FailureReason) Enum() *FailureReason {
+	p := new(FailureReason)
+	*p = x
+	return p
+}
+
+func (x FailureReason) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FailureReason) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_v1_worker_proto_enumTypes[2].Descriptor()
+}
+
+func (FailureReason) Type() protoreflect.EnumType {
+	return &file_corvo_v1_worker_proto_enumTypes[2]
+}
+
+func (x FailureReason) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FailureReason.Descriptor instead.
+func (FailureReason) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{2}
+}
+
+// Why the server asks a running handler to stop.
+type StopCause int32
+
+const (
+	// The server does not ask the handler to stop.
+	StopCause_STOP_CAUSE_UNSPECIFIED StopCause = 0
+	// The attempt has reached its time limit. A result still completes the job.
+	StopCause_STOP_CAUSE_TIME_LIMIT StopCause = 1
+	// The job was cancelled.
+	StopCause_STOP_CAUSE_CANCELLED StopCause = 2
+	// Someone has retried the job, which runs again when this handler has ended.
+	StopCause_STOP_CAUSE_RETRIED StopCause = 3
+	// The job was held.
+	StopCause_STOP_CAUSE_HELD StopCause = 4
+	// The job was deleted.
+	StopCause_STOP_CAUSE_DELETED StopCause = 5
+)
+
+// Enum value maps for StopCause.
+var (
+	StopCause_name = map[int32]string{
+		0: "STOP_CAUSE_UNSPECIFIED",
+		1: "STOP_CAUSE_TIME_LIMIT",
+		2: "STOP_CAUSE_CANCELLED",
+		3: "STOP_CAUSE_RETRIED",
+		4: "STOP_CAUSE_HELD",
+		5: "STOP_CAUSE_DELETED",
+	}
+	StopCause_value = map[string]int32{
+		"STOP_CAUSE_UNSPECIFIED": 0,
+		"STOP_CAUSE_TIME_LIMIT":  1,
+		"STOP_CAUSE_CANCELLED":   2,
+		"STOP_CAUSE_RETRIED":     3,
+		"STOP_CAUSE_HELD":        4,
+		"STOP_CAUSE_DELETED":     5,
+	}
+)
+
+func (x StopCause) Enum() *StopCause {
+	p := new(StopCause)
+	*p = x
+	return p
+}
+
+func (x StopCause) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (StopCause) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_v1_worker_proto_enumTypes[3].Descriptor()
+}
+
+func (StopCause) Type() protoreflect.EnumType {
+	return &file_corvo_v1_worker_proto_enumTypes[3]
+}
+
+func (x StopCause) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use StopCause.Descriptor instead.
+func (StopCause) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{3}
+}
+
 // Limits for an agent job, which is a job that runs in several iterations and reports its cost.
 type AgentConfig struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1688,7 +1818,10 @@ type FetchRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Fetches from all queues that match this pattern, for example `thumbnails.*`. The queues take turns.
-	Pattern       string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Pattern string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
+	// The server then ends the lease, even if the worker renews it. The default is 30,000.
+	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1772,6 +1905,13 @@ func (x *FetchRequest) GetPattern() string {
 	return ""
 }
 
+func (x *FetchRequest) GetStopGraceMs() uint32 {
+	if x != nil && x.StopGraceMs != nil {
+		return *x.StopGraceMs
+	}
+	return 0
+}
+
 // The result of `Fetch`.
 type FetchResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1818,9 +1958,6 @@ type FetchResponse struct {
 	// How many of the job's earlier attempts no longer count towards `max_retries`. The count of attempts restarts when a
 	// step finishes. The job is on its last attempt when `attempt` minus this value reaches `max_retries`.
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
-	// The `position` that a worker last sent to `AppendOutput` for this job. Use it to skip output that the handler has
-	// already written. It is set only if the job has steps.
-	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
 	// The job's idempotency key, if it has one.
 	IdempotencyKey string `protobuf:"bytes,150,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The job's unique key, if it has one.
@@ -1829,7 +1966,9 @@ type FetchResponse struct {
 	Batch *JobBatch `protobuf:"bytes,152,opt,name=batch,proto3" json:"batch,omitempty"`
 	// When the job was originally due to run, in Unix milliseconds. It is 0 if the job was due when it was enqueued. The
 	// enqueue time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
-	DueMs         uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	DueMs uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	// The step that this job reverses, if it is an undo job.
+	Undoing       *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1990,13 +2129,6 @@ func (x *FetchResponse) GetAttemptsBefore() int32 {
 	return 0
 }
 
-func (x *FetchResponse) GetOutputPosition() string {
-	if x != nil {
-		return x.OutputPosition
-	}
-	return ""
-}
-
 func (x *FetchResponse) GetIdempotencyKey() string {
 	if x != nil {
 		return x.IdempotencyKey
@@ -2023,6 +2155,13 @@ func (x *FetchResponse) GetDueMs() uint64 {
 		return x.DueMs
 	}
 	return 0
+}
+
+func (x *FetchResponse) GetUndoing() *Undoing {
+	if x != nil {
+		return x.Undoing
+	}
+	return nil
 }
 
 // The parameters of `FetchBatch`.
@@ -2053,7 +2192,10 @@ type FetchBatchRequest struct {
 	// if it would succeed.
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Fetches from all queues that match this pattern, for example `thumbnails.*`. The queues take turns.
-	Pattern       string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	Pattern string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
+	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
+	// The server then ends the lease, even if the worker renews it. The default is 30,000.
+	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2151,6 +2293,13 @@ func (x *FetchBatchRequest) GetPattern() string {
 	return ""
 }
 
+func (x *FetchBatchRequest) GetStopGraceMs() uint32 {
+	if x != nil && x.StopGraceMs != nil {
+		return *x.StopGraceMs
+	}
+	return 0
+}
+
 // A job that has been leased to a worker.
 type FetchBatchJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2199,9 +2348,6 @@ type FetchBatchJob struct {
 	// How many of the job's earlier attempts no longer count towards `max_retries`. The count of attempts restarts when a
 	// step finishes. The job is on its last attempt when `attempt` minus this value reaches `max_retries`.
 	AttemptsBefore int32 `protobuf:"varint,141,opt,name=attempts_before,json=attemptsBefore,proto3" json:"attempts_before,omitempty"`
-	// The `position` that a worker last sent to `AppendOutput` for this job. Use it to skip output that the handler has
-	// already written. It is set only if the job has steps.
-	OutputPosition string `protobuf:"bytes,142,opt,name=output_position,json=outputPosition,proto3" json:"output_position,omitempty"`
 	// The job's idempotency key, if it has one.
 	IdempotencyKey string `protobuf:"bytes,150,opt,name=idempotency_key,json=idempotencyKey,proto3" json:"idempotency_key,omitempty"`
 	// The job's unique key, if it has one.
@@ -2210,7 +2356,9 @@ type FetchBatchJob struct {
 	Batch *JobBatch `protobuf:"bytes,152,opt,name=batch,proto3" json:"batch,omitempty"`
 	// When the job was originally due to run, in Unix milliseconds. It is 0 if the job was due when it was enqueued. The
 	// enqueue time is in the job's ID, whose first 16 hexadecimal digits are Unix nanoseconds.
-	DueMs         uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	DueMs uint64 `protobuf:"varint,153,opt,name=due_ms,json=dueMs,proto3" json:"due_ms,omitempty"`
+	// The step that this job reverses, if it is an undo job.
+	Undoing       *Undoing `protobuf:"bytes,143,opt,name=undoing,proto3" json:"undoing,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2371,13 +2519,6 @@ func (x *FetchBatchJob) GetAttemptsBefore() int32 {
 	return 0
 }
 
-func (x *FetchBatchJob) GetOutputPosition() string {
-	if x != nil {
-		return x.OutputPosition
-	}
-	return ""
-}
-
 func (x *FetchBatchJob) GetIdempotencyKey() string {
 	if x != nil {
 		return x.IdempotencyKey
@@ -2404,6 +2545,13 @@ func (x *FetchBatchJob) GetDueMs() uint64 {
 		return x.DueMs
 	}
 	return 0
+}
+
+func (x *FetchBatchJob) GetUndoing() *Undoing {
+	if x != nil {
+		return x.Undoing
+	}
+	return nil
 }
 
 // The result of `FetchBatch`.
@@ -2603,7 +2751,10 @@ type AckRequest struct {
 	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
 	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
 	// 429.
-	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	Limits []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	// Why the handler's result cannot be stored. Send it in place of the result. The job completes, and only callers that
+	// ask for its result get an error. Text beyond 4 KiB is truncated.
+	ResultError   string `protobuf:"bytes,151,opt,name=result_error,json=resultError,proto3" json:"result_error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2755,6 +2906,13 @@ func (x *AckRequest) GetLimits() []*LimitReport {
 		return x.Limits
 	}
 	return nil
+}
+
+func (x *AckRequest) GetResultError() string {
+	if x != nil {
+		return x.ResultError
+	}
+	return ""
 }
 
 // A link to a file that a job produced.
@@ -2914,7 +3072,10 @@ type AckBatchItem struct {
 	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
 	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
 	// 429.
-	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	Limits []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	// Why the handler's result cannot be stored. Send it in place of the result. The job completes, and only callers that
+	// ask for its result get an error. Text beyond 4 KiB is truncated.
+	ResultError   string `protobuf:"bytes,151,opt,name=result_error,json=resultError,proto3" json:"result_error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3031,6 +3192,13 @@ func (x *AckBatchItem) GetLimits() []*LimitReport {
 		return x.Limits
 	}
 	return nil
+}
+
+func (x *AckBatchItem) GetResultError() string {
+	if x != nil {
+		return x.ResultError
+	}
+	return ""
 }
 
 // The parameters of `AckBatch`.
@@ -3198,7 +3366,10 @@ type LifecycleStreamRequest struct {
 	// later frames.
 	QueueSet *QueueSet `protobuf:"bytes,113,opt,name=queue_set,json=queueSet,proto3" json:"queue_set,omitempty"`
 	// The `queue_set_id` from an earlier response. Send it to fetch from the same queues without repeating `queue_set`.
-	QueueSetId    string `protobuf:"bytes,114,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
+	QueueSetId string `protobuf:"bytes,114,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
+	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
+	// The server then ends the lease, even if the worker renews it. The default is 30,000.
+	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3336,6 +3507,13 @@ func (x *LifecycleStreamRequest) GetQueueSetId() string {
 		return x.QueueSetId
 	}
 	return ""
+}
+
+func (x *LifecycleStreamRequest) GetStopGraceMs() uint32 {
+	if x != nil && x.StopGraceMs != nil {
+		return *x.StopGraceMs
+	}
+	return 0
 }
 
 // A list of queue names and patterns to fetch jobs from. Use it if a worker has many queues or needs patterns. The
@@ -4162,6 +4340,88 @@ func (x *FrameError) GetRetryAfterMs() uint32 {
 	return 0
 }
 
+// The step that an undo job reverses.
+type Undoing struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the job that is rolling back.
+	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// The step's full name.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The idempotency key with which the step's function ran.
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// False if the step failed or was interrupted, in which case its action may or may not have happened.
+	Completed bool `protobuf:"varint,4,opt,name=completed,proto3" json:"completed,omitempty"`
+	// The step's result, if it completed.
+	ResultJson    string `protobuf:"bytes,5,opt,name=result_json,json=resultJson,proto3" json:"result_json,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Undoing) Reset() {
+	*x = Undoing{}
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Undoing) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Undoing) ProtoMessage() {}
+
+func (x *Undoing) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Undoing.ProtoReflect.Descriptor instead.
+func (*Undoing) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Undoing) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *Undoing) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Undoing) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Undoing) GetCompleted() bool {
+	if x != nil {
+		return x.Completed
+	}
+	return false
+}
+
+func (x *Undoing) GetResultJson() string {
+	if x != nil {
+		return x.ResultJson
+	}
+	return ""
+}
+
 // The parameters of `Fail`.
 type FailRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4194,14 +4454,19 @@ type FailRequest struct {
 	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
 	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
 	// 429.
-	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	Limits []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	// Why the handler has ended, if it discarded the job or ended with the failure of a step. It implies `final`. Every
+	// reason except `exhausted` rolls a workflow back. A workflow that fails for good without a reason is parked.
+	Reason FailureReason `protobuf:"varint,122,opt,name=reason,proto3,enum=corvo.v1.FailureReason" json:"reason,omitempty"`
+	// The full names of the failed steps whose errors ended the handler. A retry of the job runs them again.
+	FailedSteps   []string `protobuf:"bytes,123,rep,name=failed_steps,json=failedSteps,proto3" json:"failed_steps,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FailRequest) Reset() {
 	*x = FailRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4213,7 +4478,7 @@ func (x *FailRequest) String() string {
 func (*FailRequest) ProtoMessage() {}
 
 func (x *FailRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[31]
+	mi := &file_corvo_v1_worker_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4226,7 +4491,7 @@ func (x *FailRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailRequest.ProtoReflect.Descriptor instead.
 func (*FailRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FailRequest) GetJobId() string {
@@ -4306,13 +4571,25 @@ func (x *FailRequest) GetLimits() []*LimitReport {
 	return nil
 }
 
+func (x *FailRequest) GetReason() FailureReason {
+	if x != nil {
+		return x.Reason
+	}
+	return FailureReason_FAILURE_REASON_UNSPECIFIED
+}
+
+func (x *FailRequest) GetFailedSteps() []string {
+	if x != nil {
+		return x.FailedSteps
+	}
+	return nil
+}
+
 // The result of `Fail`.
 type FailResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's new state: `retrying` if it will run again, `dead` if it will not, or `held` if its sequence has the
-	// option `hold_on_failure`. A job with steps that was asked to cancel can have two more results if you set `final`.
-	// The status is `cancelled` if the handler ended with the cancellation error. It is `scheduled` if the job or its
-	// children first have to undo their steps.
+	// option `hold_on_failure`. A workflow can also be `parked`, `rolling_back` or `cancelled`.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// When the next attempt is due. It is not set if the job is dead or held.
 	NextAttemptAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=next_attempt_at,json=nextAttemptAt,proto3" json:"next_attempt_at,omitempty"`
@@ -4324,7 +4601,7 @@ type FailResponse struct {
 
 func (x *FailResponse) Reset() {
 	*x = FailResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4336,7 +4613,7 @@ func (x *FailResponse) String() string {
 func (*FailResponse) ProtoMessage() {}
 
 func (x *FailResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[32]
+	mi := &file_corvo_v1_worker_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4349,7 +4626,7 @@ func (x *FailResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailResponse.ProtoReflect.Descriptor instead.
 func (*FailResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FailResponse) GetStatus() string {
@@ -4419,14 +4696,17 @@ type CommitRequest struct {
 	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
 	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
 	// 429.
-	Limits        []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	Limits []*LimitReport `protobuf:"bytes,140,rep,name=limits,proto3" json:"limits,omitempty"`
+	// Why the handler's result cannot be stored. Send it in place of the result. The job completes, and only callers that
+	// ask for its result get an error. Text beyond 4 KiB is truncated.
+	ResultError   string `protobuf:"bytes,151,opt,name=result_error,json=resultError,proto3" json:"result_error,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CommitRequest) Reset() {
 	*x = CommitRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4438,7 +4718,7 @@ func (x *CommitRequest) String() string {
 func (*CommitRequest) ProtoMessage() {}
 
 func (x *CommitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[33]
+	mi := &file_corvo_v1_worker_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4451,7 +4731,7 @@ func (x *CommitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitRequest.ProtoReflect.Descriptor instead.
 func (*CommitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CommitRequest) GetJobId() string {
@@ -4559,6 +4839,13 @@ func (x *CommitRequest) GetLimits() []*LimitReport {
 	return nil
 }
 
+func (x *CommitRequest) GetResultError() string {
+	if x != nil {
+		return x.ResultError
+	}
+	return ""
+}
+
 // The result of `Commit`.
 type CommitResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4583,7 +4870,7 @@ type CommitResponse struct {
 
 func (x *CommitResponse) Reset() {
 	*x = CommitResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4595,7 +4882,7 @@ func (x *CommitResponse) String() string {
 func (*CommitResponse) ProtoMessage() {}
 
 func (x *CommitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[34]
+	mi := &file_corvo_v1_worker_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4608,7 +4895,7 @@ func (x *CommitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommitResponse.ProtoReflect.Descriptor instead.
 func (*CommitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CommitResponse) GetState() string {
@@ -4689,11 +4976,6 @@ type ReleaseRequest struct {
 	// Set this if the worker prefetched the job but never started it. The release is then not counted in the job's
 	// `releases` field.
 	Unstarted bool `protobuf:"varint,124,opt,name=unstarted,proto3" json:"unstarted,omitempty"`
-	// Set this if the release interrupts none of the job's steps. That is true if each step function that started under
-	// this lease either has a recorded outcome or asked for the release. Without this field, Corvo treats the steps that
-	// were running as interrupted. An interrupted step that allows only one attempt fails with `INTERRUPTED`. An
-	// interrupted step that allows more attempts runs again, even if someone cancels the job in the meantime.
-	BetweenSteps bool `protobuf:"varint,127,opt,name=between_steps,json=betweenSteps,proto3" json:"between_steps,omitempty"`
 	// Reports for the limits in the job's `flow.limits`. A report can correct how much of a rate limit the attempt used.
 	// It can also pause the jobs that share this job's key in that limit, for example after an API responds with status
 	// 429.
@@ -4704,7 +4986,7 @@ type ReleaseRequest struct {
 
 func (x *ReleaseRequest) Reset() {
 	*x = ReleaseRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4716,7 +4998,7 @@ func (x *ReleaseRequest) String() string {
 func (*ReleaseRequest) ProtoMessage() {}
 
 func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[35]
+	mi := &file_corvo_v1_worker_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4729,7 +5011,7 @@ func (x *ReleaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ReleaseRequest) GetJobId() string {
@@ -4816,13 +5098,6 @@ func (x *ReleaseRequest) GetUnstarted() bool {
 	return false
 }
 
-func (x *ReleaseRequest) GetBetweenSteps() bool {
-	if x != nil {
-		return x.BetweenSteps
-	}
-	return false
-}
-
 func (x *ReleaseRequest) GetLimits() []*LimitReport {
 	if x != nil {
 		return x.Limits
@@ -4841,7 +5116,7 @@ type ReleaseResponse struct {
 
 func (x *ReleaseResponse) Reset() {
 	*x = ReleaseResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4853,7 +5128,7 @@ func (x *ReleaseResponse) String() string {
 func (*ReleaseResponse) ProtoMessage() {}
 
 func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[36]
+	mi := &file_corvo_v1_worker_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4866,7 +5141,7 @@ func (x *ReleaseResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseResponse.ProtoReflect.Descriptor instead.
 func (*ReleaseResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReleaseResponse) GetStatus() string {
@@ -4908,7 +5183,7 @@ type HeartbeatJobUpdate struct {
 
 func (x *HeartbeatJobUpdate) Reset() {
 	*x = HeartbeatJobUpdate{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4920,7 +5195,7 @@ func (x *HeartbeatJobUpdate) String() string {
 func (*HeartbeatJobUpdate) ProtoMessage() {}
 
 func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[37]
+	mi := &file_corvo_v1_worker_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4933,7 +5208,7 @@ func (x *HeartbeatJobUpdate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobUpdate.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobUpdate) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{37}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *HeartbeatJobUpdate) GetProgressJson() string {
@@ -5026,7 +5301,7 @@ type WorkerFacts struct {
 
 func (x *WorkerFacts) Reset() {
 	*x = WorkerFacts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5038,7 +5313,7 @@ func (x *WorkerFacts) String() string {
 func (*WorkerFacts) ProtoMessage() {}
 
 func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[38]
+	mi := &file_corvo_v1_worker_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5051,7 +5326,7 @@ func (x *WorkerFacts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WorkerFacts.ProtoReflect.Descriptor instead.
 func (*WorkerFacts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{38}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *WorkerFacts) GetWorkerId() string {
@@ -5135,7 +5410,7 @@ type HeartbeatRequest struct {
 
 func (x *HeartbeatRequest) Reset() {
 	*x = HeartbeatRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5147,7 +5422,7 @@ func (x *HeartbeatRequest) String() string {
 func (*HeartbeatRequest) ProtoMessage() {}
 
 func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[39]
+	mi := &file_corvo_v1_worker_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5160,7 +5435,7 @@ func (x *HeartbeatRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatRequest.ProtoReflect.Descriptor instead.
 func (*HeartbeatRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{39}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *HeartbeatRequest) GetJobs() map[string]*HeartbeatJobUpdate {
@@ -5200,14 +5475,17 @@ type HeartbeatJobResponse struct {
 	LeaseExpiresAt *timestamppb.Timestamp `protobuf:"bytes,102,opt,name=lease_expires_at,json=leaseExpiresAt,proto3" json:"lease_expires_at,omitempty"`
 	// A marker that changes whenever the job's steps change, or empty if the job has no steps. If it differs from the
 	// last `cursor` that you got for this job, call `ListSteps` to get the changes.
-	StepsCursor   string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
+	StepsCursor string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
+	// Set with the status `cancel` if the worker still has the lease. Ask the handler to stop, keep sending heartbeats,
+	// and report its outcome as usual. The server ends the lease at that report, or after `stop_grace_ms`.
+	Stop          StopCause `protobuf:"varint,103,opt,name=stop,proto3,enum=corvo.v1.StopCause" json:"stop,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *HeartbeatJobResponse) Reset() {
 	*x = HeartbeatJobResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5219,7 +5497,7 @@ func (x *HeartbeatJobResponse) String() string {
 func (*HeartbeatJobResponse) ProtoMessage() {}
 
 func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[40]
+	mi := &file_corvo_v1_worker_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5232,7 +5510,7 @@ func (x *HeartbeatJobResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatJobResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatJobResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{40}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *HeartbeatJobResponse) GetStatus() string {
@@ -5270,6 +5548,13 @@ func (x *HeartbeatJobResponse) GetStepsCursor() string {
 	return ""
 }
 
+func (x *HeartbeatJobResponse) GetStop() StopCause {
+	if x != nil {
+		return x.Stop
+	}
+	return StopCause_STOP_CAUSE_UNSPECIFIED
+}
+
 // The result of `Heartbeat`.
 type HeartbeatResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -5287,7 +5572,7 @@ type HeartbeatResponse struct {
 
 func (x *HeartbeatResponse) Reset() {
 	*x = HeartbeatResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5299,7 +5584,7 @@ func (x *HeartbeatResponse) String() string {
 func (*HeartbeatResponse) ProtoMessage() {}
 
 func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[41]
+	mi := &file_corvo_v1_worker_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5312,7 +5597,7 @@ func (x *HeartbeatResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatResponse.ProtoReflect.Descriptor instead.
 func (*HeartbeatResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{41}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *HeartbeatResponse) GetJobs() map[string]*HeartbeatJobResponse {
@@ -5356,7 +5641,7 @@ type SubscribeRequest struct {
 
 func (x *SubscribeRequest) Reset() {
 	*x = SubscribeRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5368,7 +5653,7 @@ func (x *SubscribeRequest) String() string {
 func (*SubscribeRequest) ProtoMessage() {}
 
 func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[42]
+	mi := &file_corvo_v1_worker_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5381,7 +5666,7 @@ func (x *SubscribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeRequest.ProtoReflect.Descriptor instead.
 func (*SubscribeRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{42}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SubscribeRequest) GetQueues() []string {
@@ -5456,7 +5741,7 @@ type SubscribeEvent struct {
 
 func (x *SubscribeEvent) Reset() {
 	*x = SubscribeEvent{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5468,7 +5753,7 @@ func (x *SubscribeEvent) String() string {
 func (*SubscribeEvent) ProtoMessage() {}
 
 func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[43]
+	mi := &file_corvo_v1_worker_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5481,7 +5766,7 @@ func (x *SubscribeEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubscribeEvent.ProtoReflect.Descriptor instead.
 func (*SubscribeEvent) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{43}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SubscribeEvent) GetSeq() uint64 {
@@ -5570,7 +5855,7 @@ type GetServerInfoRequest struct {
 
 func (x *GetServerInfoRequest) Reset() {
 	*x = GetServerInfoRequest{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5582,7 +5867,7 @@ func (x *GetServerInfoRequest) String() string {
 func (*GetServerInfoRequest) ProtoMessage() {}
 
 func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[44]
+	mi := &file_corvo_v1_worker_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5595,7 +5880,7 @@ func (x *GetServerInfoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoRequest.ProtoReflect.Descriptor instead.
 func (*GetServerInfoRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{44}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
 }
 
 // A server's version and limits.
@@ -5620,7 +5905,7 @@ type GetServerInfoResponse struct {
 
 func (x *GetServerInfoResponse) Reset() {
 	*x = GetServerInfoResponse{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5632,7 +5917,7 @@ func (x *GetServerInfoResponse) String() string {
 func (*GetServerInfoResponse) ProtoMessage() {}
 
 func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[45]
+	mi := &file_corvo_v1_worker_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5645,7 +5930,7 @@ func (x *GetServerInfoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetServerInfoResponse.ProtoReflect.Descriptor instead.
 func (*GetServerInfoResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{45}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GetServerInfoResponse) GetServerVersion() string {
@@ -5700,7 +5985,7 @@ type ErrorDetail struct {
 
 func (x *ErrorDetail) Reset() {
 	*x = ErrorDetail{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5712,7 +5997,7 @@ func (x *ErrorDetail) String() string {
 func (*ErrorDetail) ProtoMessage() {}
 
 func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[46]
+	mi := &file_corvo_v1_worker_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5725,7 +6010,7 @@ func (x *ErrorDetail) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ErrorDetail.ProtoReflect.Descriptor instead.
 func (*ErrorDetail) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{46}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ErrorDetail) GetReason() string {
@@ -5762,7 +6047,7 @@ type JobBatch struct {
 
 func (x *JobBatch) Reset() {
 	*x = JobBatch{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5774,7 +6059,7 @@ func (x *JobBatch) String() string {
 func (*JobBatch) ProtoMessage() {}
 
 func (x *JobBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[47]
+	mi := &file_corvo_v1_worker_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5787,7 +6072,7 @@ func (x *JobBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobBatch.ProtoReflect.Descriptor instead.
 func (*JobBatch) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{47}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *JobBatch) GetId() string {
@@ -5823,7 +6108,7 @@ type BatchCounts struct {
 
 func (x *BatchCounts) Reset() {
 	*x = BatchCounts{}
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5835,7 +6120,7 @@ func (x *BatchCounts) String() string {
 func (*BatchCounts) ProtoMessage() {}
 
 func (x *BatchCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_worker_proto_msgTypes[48]
+	mi := &file_corvo_v1_worker_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5848,7 +6133,7 @@ func (x *BatchCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BatchCounts.ProtoReflect.Descriptor instead.
 func (*BatchCounts) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{48}
+	return file_corvo_v1_worker_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *BatchCounts) GetTotal() uint32 {
@@ -6035,7 +6320,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1e\n" +
 	"\x06status\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12/\n" +
 	"\x0funique_existing\x18\x03 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x0euniqueExisting\x12#\n" +
-	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\xb3\x03\n" +
+	"\tlog_index\x18d \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex\"\x81\x04\n" +
 	"\fFetchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6045,7 +6330,9 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
-	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern:\x06\x9a\xb5\x18\x02\b\x01\"\x91\a\n" +
+	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x00R\vstopGraceMs\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\x10\n" +
+	"\x0e_stop_grace_ms\"\x95\a\n" +
 	"\rFetchResponse\x12\x1c\n" +
 	"\x05found\x18\x01 \x01(\bB\x06\x8a\xb5\x18\x02 \x01R\x05found\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
@@ -6066,13 +6353,13 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12-\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\"\n" +
 	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12(\n" +
-	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore\x12(\n" +
-	"\x0foutput_position\x18\x8e\x01 \x01(\tR\x0eoutputPosition\x120\n" +
+	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore\x120\n" +
 	"\x0fidempotency_key\x18\x96\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x0eidempotencyKey\x12&\n" +
 	"\n" +
 	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
-	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs:\x06\x9a\xb5\x18\x02\b\x01\"\x81\x04\n" +
+	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12,\n" +
+	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"\xcf\x04\n" +
 	"\x11FetchBatchRequest\x12&\n" +
 	"\x06queues\x18\x01 \x03(\tB\x0e\x8a\xb5\x18\n" +
 	"hd\xa2\x01\x05X\x01`\xff\x01R\x06queues\x12$\n" +
@@ -6085,8 +6372,10 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12\x95\x01\n" +
-	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
-	"\v_free_slots\"\x91\a\n" +
+	"\apattern\x18q \x01(\tB{\x8a\xb5\x18w`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12:\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x01R\vstopGraceMs\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"\v_free_slotsB\x10\n" +
+	"\x0e_stop_grace_ms\"\x95\a\n" +
 	"\rFetchBatchJob\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12+\n" +
@@ -6106,13 +6395,13 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x04flow\x18\x86\x01 \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12-\n" +
 	"\rtime_limit_ms\x18\x87\x01 \x01(\x03B\b\x8a\xb5\x18\x042\x02msR\vtimeLimitMs\x12\"\n" +
 	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12(\n" +
-	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore\x12(\n" +
-	"\x0foutput_position\x18\x8e\x01 \x01(\tR\x0eoutputPosition\x120\n" +
+	"\x0fattempts_before\x18\x8d\x01 \x01(\x05R\x0eattemptsBefore\x120\n" +
 	"\x0fidempotency_key\x18\x96\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x0eidempotencyKey\x12&\n" +
 	"\n" +
 	"unique_key\x18\x97\x01 \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\tuniqueKey\x121\n" +
 	"\x05batch\x18\x98\x01 \x01(\v2\x12.corvo.v1.JobBatchB\x06\x8a\xb5\x18\x02 \x01R\x05batch\x12\x1e\n" +
-	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
+	"\x06due_ms\x18\x99\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\x05dueMs\x12,\n" +
+	"\aundoing\x18\x8f\x01 \x01(\v2\x11.corvo.v1.UndoingR\aundoing:\x06\x9a\xb5\x18\x02\b\x01\"Q\n" +
 	"\x12FetchBatchResponse\x123\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x17.corvo.v1.FetchBatchJobB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs:\x06\x9a\xb5\x18\x02\b\x01\"\xab\x02\n" +
 	"\vUsageReport\x12!\n" +
@@ -6122,7 +6411,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x11cache_read_tokens\x18\x04 \x01(\x03R\x0fcacheReadTokens\x12!\n" +
 	"\x05model\x18\x05 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\x05model\x12'\n" +
 	"\bprovider\x18\x06 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80\bR\bprovider\x12(\n" +
-	"\bcost_usd\x18\a \x01(\x01B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\acostUsd\"\x80\x06\n" +
+	"\bcost_usd\x18\a \x01(\x01B\r\x8a\xb5\x18\ty\x00\x00\x00\x00\x80\x84.AR\acostUsd\"\xb1\x06\n" +
 	"\n" +
 	"AckRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12,\n" +
@@ -6148,7 +6437,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vexit_reason\x18\x83\x01 \x01(\tR\n" +
 	"exitReason\x12A\n" +
 	"\tartifacts\x18\x96\x01 \x03(\v2\x15.corvo.v1.JobArtifactB\v\x8a\xb5\x18\ahd\xc0\x01\x80\x80\x10R\tartifacts\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01\"M\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\x12/\n" +
+	"\fresult_error\x18\x97\x01 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\vresultError:\x06\x9a\xb5\x18\x02\b\x01\"M\n" +
 	"\vJobArtifact\x12\x1a\n" +
 	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x1a\n" +
 	"\x03url\x18\x02 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01X\x01R\x03url:\x06\x9a\xb5\x18\x02\b\x01\"\x82\x01\n" +
@@ -6156,7 +6446,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x05state\x18x \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\x05state\x12'\n" +
 	"\vhold_reason\x18y \x01(\tB\x06\x8a\xb5\x18\x02 \x01R\n" +
 	"holdReason\x12$\n" +
-	"\titeration\x18z \x01(\x05B\x06\x8a\xb5\x18\x02 \x01R\titeration:\x06\x9a\xb5\x18\x02\b\x01\"\xaa\x04\n" +
+	"\titeration\x18z \x01(\x05B\x06\x8a\xb5\x18\x02 \x01R\titeration:\x06\x9a\xb5\x18\x02\b\x01\"\xdb\x04\n" +
 	"\fAckBatchItem\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12,\n" +
 	"\vresult_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\n" +
@@ -6172,7 +6462,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\vstep_status\x18\x82\x01 \x01(\tR\n" +
 	"stepStatus\x12A\n" +
 	"\tartifacts\x18\x96\x01 \x03(\v2\x15.corvo.v1.JobArtifactB\v\x8a\xb5\x18\ahd\xc0\x01\x80\x80\x10R\tartifacts\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01\"\xaa\x01\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\x12/\n" +
+	"\fresult_error\x18\x97\x01 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\vresultError:\x06\x9a\xb5\x18\x02\b\x01\"\xaa\x01\n" +
 	"\x0fAckBatchRequest\x12A\n" +
 	"\x05items\x18\x01 \x03(\v2\x16.corvo.v1.AckBatchItemB\x13\x8a\xb5\x18\x0f\x12\x04acksX\x01h\x90N\xe0\x01\x80\x04R\x05items\x12&\n" +
 	"\n" +
@@ -6180,7 +6471,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly:\x06\x9a\xb5\x18\x02\b\x01\"r\n" +
 	"\x10AckBatchResponse\x12\x1c\n" +
 	"\x05acked\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x05acked\x128\n" +
-	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\x8b\x05\n" +
+	"\boutcomes\x18e \x03(\x0e2\x14.corvo.v1.AckOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes:\x06\x9a\xb5\x18\x02\b\x01\"\xd9\x05\n" +
 	"\x16LifecycleStreamRequest\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x01 \x01(\x04R\trequestId\x12\x16\n" +
@@ -6200,9 +6491,11 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\fwatch_leases\x18p \x01(\x04H\x01R\vwatchLeases\x88\x01\x01\x12/\n" +
 	"\tqueue_set\x18q \x01(\v2\x12.corvo.v1.QueueSetR\bqueueSet\x12(\n" +
 	"\fqueue_set_id\x18r \x01(\tB\x06\x8a\xb5\x18\x02`@R\n" +
-	"queueSetId:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
+	"queueSetId\x12:\n" +
+	"\rstop_grace_ms\x18s \x01(\rB\x11\x8a\xb5\x18\r2\x02msy\x00\x00\x00\x00p\x99\x94AH\x02R\vstopGraceMs\x88\x01\x01:\x06\x9a\xb5\x18\x02\b\x01B\r\n" +
 	"\v_free_slotsB\x0f\n" +
-	"\r_watch_leases\"a\n" +
+	"\r_watch_leasesB\x10\n" +
+	"\x0e_stop_grace_ms\"a\n" +
 	"\bQueueSet\x125\n" +
 	"\tselectors\x18\x01 \x03(\v2\x17.corvo.v1.QueueSelectorR\tselectors\x12\x16\n" +
 	"\x06strict\x18\x02 \x01(\bR\x06strict:\x06\x9a\xb5\x18\x02\b\x01\"y\n" +
@@ -6291,7 +6584,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x14\n" +
 	"\x05field\x18\x04 \x01(\tR\x05field\x12$\n" +
-	"\x0eretry_after_ms\x18\x05 \x01(\rR\fretryAfterMs:\x06\x9a\xb5\x18\x02\b\x01\"\xd2\x03\n" +
+	"\x0eretry_after_ms\x18\x05 \x01(\rR\fretryAfterMs:\x06\x9a\xb5\x18\x02\b\x01\"\xb5\x01\n" +
+	"\aUndoing\x12\x1d\n" +
+	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12\x1a\n" +
+	"\x04name\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12\x18\n" +
+	"\x03key\x18\x03 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x03key\x12$\n" +
+	"\tcompleted\x18\x04 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12'\n" +
+	"\vresult_json\x18\x05 \x01(\tB\x06\x8a\xb5\x18\x02\b\x01R\n" +
+	"resultJson:\x06\x9a\xb5\x18\x02\b\x01\"\xb7\x04\n" +
 	"\vFailRequest\x12\x1d\n" +
 	"\x06job_id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02X\x01R\x05jobId\x12\"\n" +
 	"\x05error\x18\x02 \x01(\tB\f\x8a\xb5\x18\b\xb8\x01\x01\xd0\x01\x80\x80\x04R\x05error\x12*\n" +
@@ -6304,12 +6604,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x12E\n" +
 	"\x0eretry_after_ms\x18x \x01(\x03B\x1a\x8a\xb5\x18\x162\x02msq\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00 ^s\x1dBH\x00R\fretryAfterMs\x88\x01\x01\x12\x14\n" +
 	"\x05final\x18y \x01(\bR\x05final\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01B\x11\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\x12/\n" +
+	"\x06reason\x18z \x01(\x0e2\x17.corvo.v1.FailureReasonR\x06reason\x122\n" +
+	"\ffailed_steps\x18{ \x03(\tB\x0f\x8a\xb5\x18\vh\x90N\xa2\x01\x05X\x01`\xff\x01R\vfailedSteps:\x06\x9a\xb5\x18\x02\b\x01B\x11\n" +
 	"\x0f_retry_after_ms\"\xb1\x01\n" +
 	"\fFailResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12B\n" +
 	"\x0fnext_attempt_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\rnextAttemptAt\x125\n" +
-	"\x12attempts_remaining\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x11attemptsRemaining:\x06\x9a\xb5\x18\x02\b\x01\"\x82\x05\n" +
+	"\x12attempts_remaining\x18\x03 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x11attemptsRemaining:\x06\x9a\xb5\x18\x02\b\x01\"\xb3\x05\n" +
 	"\rCommitRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x12C\n" +
 	"\fagent_status\x18\x02 \x01(\tB \x8a\xb5\x18\x1c\x8a\x01\x04done\x8a\x01\bcontinue\x8a\x01\x04hold\xd8\x01\x01R\vagentStatus\x12\x12\n" +
@@ -6329,7 +6631,8 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\n" +
 	"request_id\x18n \x01(\tB\a\x8a\xb5\x18\x03`\x80\x01R\trequestId\x12$\n" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x128\n" +
-	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01\"\xfa\x01\n" +
+	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits\x12/\n" +
+	"\fresult_error\x18\x97\x01 \x01(\tB\v\x8a\xb5\x18\a\xb8\x01\x01\xd0\x01\x80 R\vresultError:\x06\x9a\xb5\x18\x02\b\x01\"\xfa\x01\n" +
 	"\x0eCommitResponse\x12\x1c\n" +
 	"\x05state\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1f\n" +
 	"\ajob_ids\x18\x02 \x03(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06jobIds\x12\x1f\n" +
@@ -6337,7 +6640,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"holdReason\x12\x1c\n" +
 	"\titeration\x18\x04 \x01(\x05R\titeration\x12<\n" +
 	"\boutcomes\x18e \x03(\x0e2\x18.corvo.v1.EnqueueOutcomeB\x06\x8a\xb5\x18\x02 \x01R\boutcomes\x12$\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\xa5\x04\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04B\x06\x8a\xb5\x18\x02 \x01R\blogIndex:\x06\x9a\xb5\x18\x02\b\x01\"\x80\x04\n" +
 	"\x0eReleaseRequest\x12\x1f\n" +
 	"\x06job_id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x03X\x01R\x05jobId\x124\n" +
 	"\x0fcheckpoint_json\x18\x02 \x01(\tB\v\x8a\xb5\x18\a\b\x01\xc0\x01\x80\x80\x10R\x0echeckpointJson\x12\x14\n" +
@@ -6351,8 +6654,7 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x06cancel\x18y \x01(\bR\x06cancel\x12\x1f\n" +
 	"\x06reason\x18z \x01(\tB\a\x8a\xb5\x18\x03\xb8\x01\x01R\x06reason\x12#\n" +
 	"\rcount_attempt\x18{ \x01(\bR\fcountAttempt\x12\x1c\n" +
-	"\tunstarted\x18| \x01(\bR\tunstarted\x12#\n" +
-	"\rbetween_steps\x18\x7f \x01(\bR\fbetweenSteps\x128\n" +
+	"\tunstarted\x18| \x01(\bR\tunstarted\x128\n" +
 	"\x06limits\x18\x8c\x01 \x03(\v2\x15.corvo.v1.LimitReportB\b\x8a\xb5\x18\x04P\x01h\x04R\x06limits:\x06\x9a\xb5\x18\x02\b\x01\"1\n" +
 	"\x0fReleaseResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xe7\x02\n" +
@@ -6382,13 +6684,14 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\rvalidate_only\x18\xbe\x01 \x01(\bR\fvalidateOnly\x1aU\n" +
 	"\tJobsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x122\n" +
-	"\x05value\x18\x02 \x01(\v2\x1c.corvo.v1.HeartbeatJobUpdateR\x05value:\x028\x01:\x06\x9a\xb5\x18\x02\b\x01\"\xe9\x01\n" +
+	"\x05value\x18\x02 \x01(\v2\x1c.corvo.v1.HeartbeatJobUpdateR\x05value:\x028\x01:\x06\x9a\xb5\x18\x02\b\x01\"\x92\x02\n" +
 	"\x14HeartbeatJobResponse\x12\x1e\n" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\x12\x16\n" +
 	"\x06reason\x18d \x01(\tR\x06reason\x12'\n" +
 	"\x0fbudget_exceeded\x18e \x01(\bR\x0ebudgetExceeded\x12D\n" +
 	"\x10lease_expires_at\x18f \x01(\v2\x1a.google.protobuf.TimestampR\x0eleaseExpiresAt\x12\"\n" +
-	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor:\x06\x9a\xb5\x18\x02\b\x01\"\x95\x02\n" +
+	"\fsteps_cursor\x18\x8c\x01 \x01(\tR\vstepsCursor\x12'\n" +
+	"\x04stop\x18g \x01(\x0e2\x13.corvo.v1.StopCauseR\x04stop:\x06\x9a\xb5\x18\x02\b\x01\"\x95\x02\n" +
 	"\x11HeartbeatResponse\x12C\n" +
 	"\x04jobs\x18\x01 \x03(\v2%.corvo.v1.HeartbeatResponse.JobsEntryB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x04jobs\x12D\n" +
 	"\x10lease_expires_at\x18f \x01(\v2\x1a.google.protobuf.TimestampR\x0eleaseExpiresAt\x12\x14\n" +
@@ -6454,7 +6757,21 @@ const file_corvo_v1_worker_proto_rawDesc = "" +
 	"\x13ACK_OUTCOME_REFUSED\x10\x05\x12\x19\n" +
 	"\x15ACK_OUTCOME_CONTINUED\x10\x06\x12\x14\n" +
 	"\x10ACK_OUTCOME_HELD\x10\a\x12\x1f\n" +
-	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b2\xd2\x10\n" +
+	"\x1bACK_OUTCOME_BUDGET_EXCEEDED\x10\b*\xc4\x01\n" +
+	"\rFailureReason\x12\x1e\n" +
+	"\x1aFAILURE_REASON_UNSPECIFIED\x10\x00\x12\x1c\n" +
+	"\x18FAILURE_REASON_DISCARDED\x10\x01\x12\x1b\n" +
+	"\x17FAILURE_REASON_REJECTED\x10\x02\x12\x1c\n" +
+	"\x18FAILURE_REASON_TIMED_OUT\x10\x03\x12\x1c\n" +
+	"\x18FAILURE_REASON_CANCELLED\x10\x04\x12\x1c\n" +
+	"\x18FAILURE_REASON_EXHAUSTED\x10\x05*\xa1\x01\n" +
+	"\tStopCause\x12\x1a\n" +
+	"\x16STOP_CAUSE_UNSPECIFIED\x10\x00\x12\x19\n" +
+	"\x15STOP_CAUSE_TIME_LIMIT\x10\x01\x12\x18\n" +
+	"\x14STOP_CAUSE_CANCELLED\x10\x02\x12\x16\n" +
+	"\x12STOP_CAUSE_RETRIED\x10\x03\x12\x13\n" +
+	"\x0fSTOP_CAUSE_HELD\x10\x04\x12\x16\n" +
+	"\x12STOP_CAUSE_DELETED\x10\x052\xd2\x10\n" +
 	"\rWorkerService\x12\xae\x01\n" +
 	"\aEnqueue\x12\x18.corvo.v1.EnqueueRequest\x1a\x19.corvo.v1.EnqueueResponse\"n\x92\xb5\x180\b\xc9\x01\x12\x16unique_existing,merged\x18\xc8\x012\x10VALIDATION_ERROR\xa2\xb5\x18\x14\n" +
 	"\aenqueue\x12\x05write\x18\x05 \x02\xaa\xb5\x18\x04\b\x01\x18\x01\x82\xd3\xe4\x93\x02\x14:\x01*\"\x0f/api/v1/enqueue\x12\xae\x01\n" +
@@ -6499,165 +6816,172 @@ func file_corvo_v1_worker_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_worker_proto_rawDescData
 }
 
-var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
+var file_corvo_v1_worker_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_corvo_v1_worker_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_corvo_v1_worker_proto_goTypes = []any{
 	(EnqueueOutcome)(0),             // 0: corvo.v1.EnqueueOutcome
 	(AckOutcome)(0),                 // 1: corvo.v1.AckOutcome
-	(*AgentConfig)(nil),             // 2: corvo.v1.AgentConfig
-	(*AgentState)(nil),              // 3: corvo.v1.AgentState
-	(*Chain)(nil),                   // 4: corvo.v1.Chain
-	(*ChainStep)(nil),               // 5: corvo.v1.ChainStep
-	(*JobOptions)(nil),              // 6: corvo.v1.JobOptions
-	(*EnqueueRequest)(nil),          // 7: corvo.v1.EnqueueRequest
-	(*EnqueueResponse)(nil),         // 8: corvo.v1.EnqueueResponse
-	(*EnqueueBatchRequest)(nil),     // 9: corvo.v1.EnqueueBatchRequest
-	(*BatchCallback)(nil),           // 10: corvo.v1.BatchCallback
-	(*EnqueueBatchResponse)(nil),    // 11: corvo.v1.EnqueueBatchResponse
-	(*EnqueuedJob)(nil),             // 12: corvo.v1.EnqueuedJob
-	(*EnqueueWebhookRequest)(nil),   // 13: corvo.v1.EnqueueWebhookRequest
-	(*EnqueueWebhookResponse)(nil),  // 14: corvo.v1.EnqueueWebhookResponse
-	(*FetchRequest)(nil),            // 15: corvo.v1.FetchRequest
-	(*FetchResponse)(nil),           // 16: corvo.v1.FetchResponse
-	(*FetchBatchRequest)(nil),       // 17: corvo.v1.FetchBatchRequest
-	(*FetchBatchJob)(nil),           // 18: corvo.v1.FetchBatchJob
-	(*FetchBatchResponse)(nil),      // 19: corvo.v1.FetchBatchResponse
-	(*UsageReport)(nil),             // 20: corvo.v1.UsageReport
-	(*AckRequest)(nil),              // 21: corvo.v1.AckRequest
-	(*JobArtifact)(nil),             // 22: corvo.v1.JobArtifact
-	(*AckResponse)(nil),             // 23: corvo.v1.AckResponse
-	(*AckBatchItem)(nil),            // 24: corvo.v1.AckBatchItem
-	(*AckBatchRequest)(nil),         // 25: corvo.v1.AckBatchRequest
-	(*AckBatchResponse)(nil),        // 26: corvo.v1.AckBatchResponse
-	(*LifecycleStreamRequest)(nil),  // 27: corvo.v1.LifecycleStreamRequest
-	(*QueueSet)(nil),                // 28: corvo.v1.QueueSet
-	(*QueueSelector)(nil),           // 29: corvo.v1.QueueSelector
-	(*LifecycleEnqueueItem)(nil),    // 30: corvo.v1.LifecycleEnqueueItem
-	(*LifecycleStreamResponse)(nil), // 31: corvo.v1.LifecycleStreamResponse
-	(*FrameError)(nil),              // 32: corvo.v1.FrameError
-	(*FailRequest)(nil),             // 33: corvo.v1.FailRequest
-	(*FailResponse)(nil),            // 34: corvo.v1.FailResponse
-	(*CommitRequest)(nil),           // 35: corvo.v1.CommitRequest
-	(*CommitResponse)(nil),          // 36: corvo.v1.CommitResponse
-	(*ReleaseRequest)(nil),          // 37: corvo.v1.ReleaseRequest
-	(*ReleaseResponse)(nil),         // 38: corvo.v1.ReleaseResponse
-	(*HeartbeatJobUpdate)(nil),      // 39: corvo.v1.HeartbeatJobUpdate
-	(*WorkerFacts)(nil),             // 40: corvo.v1.WorkerFacts
-	(*HeartbeatRequest)(nil),        // 41: corvo.v1.HeartbeatRequest
-	(*HeartbeatJobResponse)(nil),    // 42: corvo.v1.HeartbeatJobResponse
-	(*HeartbeatResponse)(nil),       // 43: corvo.v1.HeartbeatResponse
-	(*SubscribeRequest)(nil),        // 44: corvo.v1.SubscribeRequest
-	(*SubscribeEvent)(nil),          // 45: corvo.v1.SubscribeEvent
-	(*GetServerInfoRequest)(nil),    // 46: corvo.v1.GetServerInfoRequest
-	(*GetServerInfoResponse)(nil),   // 47: corvo.v1.GetServerInfoResponse
-	(*ErrorDetail)(nil),             // 48: corvo.v1.ErrorDetail
-	(*JobBatch)(nil),                // 49: corvo.v1.JobBatch
-	(*BatchCounts)(nil),             // 50: corvo.v1.BatchCounts
-	nil,                             // 51: corvo.v1.HeartbeatRequest.JobsEntry
-	nil,                             // 52: corvo.v1.HeartbeatResponse.JobsEntry
-	(*Flow)(nil),                    // 53: corvo.v1.Flow
-	(*timestamppb.Timestamp)(nil),   // 54: google.protobuf.Timestamp
-	(*LimitReport)(nil),             // 55: corvo.v1.LimitReport
+	(FailureReason)(0),              // 2: corvo.v1.FailureReason
+	(StopCause)(0),                  // 3: corvo.v1.StopCause
+	(*AgentConfig)(nil),             // 4: corvo.v1.AgentConfig
+	(*AgentState)(nil),              // 5: corvo.v1.AgentState
+	(*Chain)(nil),                   // 6: corvo.v1.Chain
+	(*ChainStep)(nil),               // 7: corvo.v1.ChainStep
+	(*JobOptions)(nil),              // 8: corvo.v1.JobOptions
+	(*EnqueueRequest)(nil),          // 9: corvo.v1.EnqueueRequest
+	(*EnqueueResponse)(nil),         // 10: corvo.v1.EnqueueResponse
+	(*EnqueueBatchRequest)(nil),     // 11: corvo.v1.EnqueueBatchRequest
+	(*BatchCallback)(nil),           // 12: corvo.v1.BatchCallback
+	(*EnqueueBatchResponse)(nil),    // 13: corvo.v1.EnqueueBatchResponse
+	(*EnqueuedJob)(nil),             // 14: corvo.v1.EnqueuedJob
+	(*EnqueueWebhookRequest)(nil),   // 15: corvo.v1.EnqueueWebhookRequest
+	(*EnqueueWebhookResponse)(nil),  // 16: corvo.v1.EnqueueWebhookResponse
+	(*FetchRequest)(nil),            // 17: corvo.v1.FetchRequest
+	(*FetchResponse)(nil),           // 18: corvo.v1.FetchResponse
+	(*FetchBatchRequest)(nil),       // 19: corvo.v1.FetchBatchRequest
+	(*FetchBatchJob)(nil),           // 20: corvo.v1.FetchBatchJob
+	(*FetchBatchResponse)(nil),      // 21: corvo.v1.FetchBatchResponse
+	(*UsageReport)(nil),             // 22: corvo.v1.UsageReport
+	(*AckRequest)(nil),              // 23: corvo.v1.AckRequest
+	(*JobArtifact)(nil),             // 24: corvo.v1.JobArtifact
+	(*AckResponse)(nil),             // 25: corvo.v1.AckResponse
+	(*AckBatchItem)(nil),            // 26: corvo.v1.AckBatchItem
+	(*AckBatchRequest)(nil),         // 27: corvo.v1.AckBatchRequest
+	(*AckBatchResponse)(nil),        // 28: corvo.v1.AckBatchResponse
+	(*LifecycleStreamRequest)(nil),  // 29: corvo.v1.LifecycleStreamRequest
+	(*QueueSet)(nil),                // 30: corvo.v1.QueueSet
+	(*QueueSelector)(nil),           // 31: corvo.v1.QueueSelector
+	(*LifecycleEnqueueItem)(nil),    // 32: corvo.v1.LifecycleEnqueueItem
+	(*LifecycleStreamResponse)(nil), // 33: corvo.v1.LifecycleStreamResponse
+	(*FrameError)(nil),              // 34: corvo.v1.FrameError
+	(*Undoing)(nil),                 // 35: corvo.v1.Undoing
+	(*FailRequest)(nil),             // 36: corvo.v1.FailRequest
+	(*FailResponse)(nil),            // 37: corvo.v1.FailResponse
+	(*CommitRequest)(nil),           // 38: corvo.v1.CommitRequest
+	(*CommitResponse)(nil),          // 39: corvo.v1.CommitResponse
+	(*ReleaseRequest)(nil),          // 40: corvo.v1.ReleaseRequest
+	(*ReleaseResponse)(nil),         // 41: corvo.v1.ReleaseResponse
+	(*HeartbeatJobUpdate)(nil),      // 42: corvo.v1.HeartbeatJobUpdate
+	(*WorkerFacts)(nil),             // 43: corvo.v1.WorkerFacts
+	(*HeartbeatRequest)(nil),        // 44: corvo.v1.HeartbeatRequest
+	(*HeartbeatJobResponse)(nil),    // 45: corvo.v1.HeartbeatJobResponse
+	(*HeartbeatResponse)(nil),       // 46: corvo.v1.HeartbeatResponse
+	(*SubscribeRequest)(nil),        // 47: corvo.v1.SubscribeRequest
+	(*SubscribeEvent)(nil),          // 48: corvo.v1.SubscribeEvent
+	(*GetServerInfoRequest)(nil),    // 49: corvo.v1.GetServerInfoRequest
+	(*GetServerInfoResponse)(nil),   // 50: corvo.v1.GetServerInfoResponse
+	(*ErrorDetail)(nil),             // 51: corvo.v1.ErrorDetail
+	(*JobBatch)(nil),                // 52: corvo.v1.JobBatch
+	(*BatchCounts)(nil),             // 53: corvo.v1.BatchCounts
+	nil,                             // 54: corvo.v1.HeartbeatRequest.JobsEntry
+	nil,                             // 55: corvo.v1.HeartbeatResponse.JobsEntry
+	(*Flow)(nil),                    // 56: corvo.v1.Flow
+	(*timestamppb.Timestamp)(nil),   // 57: google.protobuf.Timestamp
+	(*LimitReport)(nil),             // 58: corvo.v1.LimitReport
 }
 var file_corvo_v1_worker_proto_depIdxs = []int32{
-	5,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
-	5,  // 1: corvo.v1.Chain.on_failure:type_name -> corvo.v1.ChainStep
-	5,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
-	6,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
-	2,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
-	53, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
-	2,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
-	54, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	49, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
-	4,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
-	53, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
-	12, // 11: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
-	7,  // 12: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	10, // 13: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
-	6,  // 14: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
-	12, // 15: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
+	7,  // 0: corvo.v1.Chain.steps:type_name -> corvo.v1.ChainStep
+	7,  // 1: corvo.v1.Chain.on_failure:type_name -> corvo.v1.ChainStep
+	7,  // 2: corvo.v1.Chain.on_exit:type_name -> corvo.v1.ChainStep
+	8,  // 3: corvo.v1.ChainStep.options:type_name -> corvo.v1.JobOptions
+	4,  // 4: corvo.v1.JobOptions.agent:type_name -> corvo.v1.AgentConfig
+	56, // 5: corvo.v1.JobOptions.flow:type_name -> corvo.v1.Flow
+	4,  // 6: corvo.v1.EnqueueRequest.agent:type_name -> corvo.v1.AgentConfig
+	57, // 7: corvo.v1.EnqueueRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	52, // 8: corvo.v1.EnqueueRequest.callback_of:type_name -> corvo.v1.JobBatch
+	6,  // 9: corvo.v1.EnqueueRequest.chain:type_name -> corvo.v1.Chain
+	56, // 10: corvo.v1.EnqueueRequest.flow:type_name -> corvo.v1.Flow
+	14, // 11: corvo.v1.EnqueueResponse.job:type_name -> corvo.v1.EnqueuedJob
+	9,  // 12: corvo.v1.EnqueueBatchRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	12, // 13: corvo.v1.EnqueueBatchRequest.batch:type_name -> corvo.v1.BatchCallback
+	8,  // 14: corvo.v1.BatchCallback.callback_options:type_name -> corvo.v1.JobOptions
+	14, // 15: corvo.v1.EnqueueBatchResponse.jobs:type_name -> corvo.v1.EnqueuedJob
 	0,  // 16: corvo.v1.EnqueueBatchResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	54, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
-	3,  // 18: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
-	53, // 19: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
-	49, // 20: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
-	3,  // 21: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
-	53, // 22: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
-	49, // 23: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
-	18, // 24: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	20, // 25: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
-	22, // 26: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
-	55, // 27: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
-	20, // 28: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
-	22, // 29: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
-	55, // 30: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
-	24, // 31: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
-	1,  // 32: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	24, // 33: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
-	30, // 34: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
-	28, // 35: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
-	29, // 36: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
-	2,  // 37: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
-	54, // 38: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
-	49, // 39: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
-	4,  // 40: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
-	53, // 41: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
-	18, // 42: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
-	1,  // 43: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
-	0,  // 44: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
-	32, // 45: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
-	32, // 46: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
-	32, // 47: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
-	32, // 48: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
-	55, // 49: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
-	54, // 50: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
-	20, // 51: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
-	7,  // 52: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
-	55, // 53: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
-	0,  // 54: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
-	55, // 55: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
-	20, // 56: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
-	51, // 57: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
-	40, // 58: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
-	54, // 59: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	52, // 60: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
-	54, // 61: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
-	50, // 62: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
-	39, // 63: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
-	42, // 64: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
-	7,  // 65: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
-	9,  // 66: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
-	13, // 67: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
-	15, // 68: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
-	17, // 69: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
-	21, // 70: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
-	25, // 71: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
-	33, // 72: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
-	35, // 73: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
-	37, // 74: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
-	41, // 75: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
-	27, // 76: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
-	44, // 77: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
-	46, // 78: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
-	8,  // 79: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
-	11, // 80: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
-	14, // 81: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
-	16, // 82: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
-	19, // 83: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
-	23, // 84: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
-	26, // 85: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
-	34, // 86: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
-	36, // 87: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
-	38, // 88: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
-	43, // 89: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
-	31, // 90: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
-	45, // 91: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
-	47, // 92: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
-	79, // [79:93] is the sub-list for method output_type
-	65, // [65:79] is the sub-list for method input_type
-	65, // [65:65] is the sub-list for extension type_name
-	65, // [65:65] is the sub-list for extension extendee
-	0,  // [0:65] is the sub-list for field type_name
+	57, // 17: corvo.v1.EnqueueWebhookRequest.scheduled_at:type_name -> google.protobuf.Timestamp
+	5,  // 18: corvo.v1.FetchResponse.agent:type_name -> corvo.v1.AgentState
+	56, // 19: corvo.v1.FetchResponse.flow:type_name -> corvo.v1.Flow
+	52, // 20: corvo.v1.FetchResponse.batch:type_name -> corvo.v1.JobBatch
+	35, // 21: corvo.v1.FetchResponse.undoing:type_name -> corvo.v1.Undoing
+	5,  // 22: corvo.v1.FetchBatchJob.agent:type_name -> corvo.v1.AgentState
+	56, // 23: corvo.v1.FetchBatchJob.flow:type_name -> corvo.v1.Flow
+	52, // 24: corvo.v1.FetchBatchJob.batch:type_name -> corvo.v1.JobBatch
+	35, // 25: corvo.v1.FetchBatchJob.undoing:type_name -> corvo.v1.Undoing
+	20, // 26: corvo.v1.FetchBatchResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	22, // 27: corvo.v1.AckRequest.usage:type_name -> corvo.v1.UsageReport
+	24, // 28: corvo.v1.AckRequest.artifacts:type_name -> corvo.v1.JobArtifact
+	58, // 29: corvo.v1.AckRequest.limits:type_name -> corvo.v1.LimitReport
+	22, // 30: corvo.v1.AckBatchItem.usage:type_name -> corvo.v1.UsageReport
+	24, // 31: corvo.v1.AckBatchItem.artifacts:type_name -> corvo.v1.JobArtifact
+	58, // 32: corvo.v1.AckBatchItem.limits:type_name -> corvo.v1.LimitReport
+	26, // 33: corvo.v1.AckBatchRequest.items:type_name -> corvo.v1.AckBatchItem
+	1,  // 34: corvo.v1.AckBatchResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	26, // 35: corvo.v1.LifecycleStreamRequest.acks:type_name -> corvo.v1.AckBatchItem
+	32, // 36: corvo.v1.LifecycleStreamRequest.enqueues:type_name -> corvo.v1.LifecycleEnqueueItem
+	30, // 37: corvo.v1.LifecycleStreamRequest.queue_set:type_name -> corvo.v1.QueueSet
+	31, // 38: corvo.v1.QueueSet.selectors:type_name -> corvo.v1.QueueSelector
+	4,  // 39: corvo.v1.LifecycleEnqueueItem.agent:type_name -> corvo.v1.AgentConfig
+	57, // 40: corvo.v1.LifecycleEnqueueItem.scheduled_at:type_name -> google.protobuf.Timestamp
+	52, // 41: corvo.v1.LifecycleEnqueueItem.callback_of:type_name -> corvo.v1.JobBatch
+	6,  // 42: corvo.v1.LifecycleEnqueueItem.chain:type_name -> corvo.v1.Chain
+	56, // 43: corvo.v1.LifecycleEnqueueItem.flow:type_name -> corvo.v1.Flow
+	20, // 44: corvo.v1.LifecycleStreamResponse.jobs:type_name -> corvo.v1.FetchBatchJob
+	1,  // 45: corvo.v1.LifecycleStreamResponse.outcomes:type_name -> corvo.v1.AckOutcome
+	0,  // 46: corvo.v1.LifecycleStreamResponse.enqueue_outcomes:type_name -> corvo.v1.EnqueueOutcome
+	34, // 47: corvo.v1.LifecycleStreamResponse.enqueue_errors:type_name -> corvo.v1.FrameError
+	34, // 48: corvo.v1.LifecycleStreamResponse.ack_errors:type_name -> corvo.v1.FrameError
+	34, // 49: corvo.v1.LifecycleStreamResponse.fetch_error:type_name -> corvo.v1.FrameError
+	34, // 50: corvo.v1.LifecycleStreamResponse.frame_error:type_name -> corvo.v1.FrameError
+	58, // 51: corvo.v1.FailRequest.limits:type_name -> corvo.v1.LimitReport
+	2,  // 52: corvo.v1.FailRequest.reason:type_name -> corvo.v1.FailureReason
+	57, // 53: corvo.v1.FailResponse.next_attempt_at:type_name -> google.protobuf.Timestamp
+	22, // 54: corvo.v1.CommitRequest.usage:type_name -> corvo.v1.UsageReport
+	9,  // 55: corvo.v1.CommitRequest.jobs:type_name -> corvo.v1.EnqueueRequest
+	58, // 56: corvo.v1.CommitRequest.limits:type_name -> corvo.v1.LimitReport
+	0,  // 57: corvo.v1.CommitResponse.outcomes:type_name -> corvo.v1.EnqueueOutcome
+	58, // 58: corvo.v1.ReleaseRequest.limits:type_name -> corvo.v1.LimitReport
+	22, // 59: corvo.v1.HeartbeatJobUpdate.usage:type_name -> corvo.v1.UsageReport
+	54, // 60: corvo.v1.HeartbeatRequest.jobs:type_name -> corvo.v1.HeartbeatRequest.JobsEntry
+	43, // 61: corvo.v1.HeartbeatRequest.worker:type_name -> corvo.v1.WorkerFacts
+	57, // 62: corvo.v1.HeartbeatJobResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	3,  // 63: corvo.v1.HeartbeatJobResponse.stop:type_name -> corvo.v1.StopCause
+	55, // 64: corvo.v1.HeartbeatResponse.jobs:type_name -> corvo.v1.HeartbeatResponse.JobsEntry
+	57, // 65: corvo.v1.HeartbeatResponse.lease_expires_at:type_name -> google.protobuf.Timestamp
+	53, // 66: corvo.v1.JobBatch.counts:type_name -> corvo.v1.BatchCounts
+	42, // 67: corvo.v1.HeartbeatRequest.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobUpdate
+	45, // 68: corvo.v1.HeartbeatResponse.JobsEntry.value:type_name -> corvo.v1.HeartbeatJobResponse
+	9,  // 69: corvo.v1.WorkerService.Enqueue:input_type -> corvo.v1.EnqueueRequest
+	11, // 70: corvo.v1.WorkerService.EnqueueBatch:input_type -> corvo.v1.EnqueueBatchRequest
+	15, // 71: corvo.v1.WorkerService.EnqueueWebhook:input_type -> corvo.v1.EnqueueWebhookRequest
+	17, // 72: corvo.v1.WorkerService.Fetch:input_type -> corvo.v1.FetchRequest
+	19, // 73: corvo.v1.WorkerService.FetchBatch:input_type -> corvo.v1.FetchBatchRequest
+	23, // 74: corvo.v1.WorkerService.Ack:input_type -> corvo.v1.AckRequest
+	27, // 75: corvo.v1.WorkerService.AckBatch:input_type -> corvo.v1.AckBatchRequest
+	36, // 76: corvo.v1.WorkerService.Fail:input_type -> corvo.v1.FailRequest
+	38, // 77: corvo.v1.WorkerService.Commit:input_type -> corvo.v1.CommitRequest
+	40, // 78: corvo.v1.WorkerService.Release:input_type -> corvo.v1.ReleaseRequest
+	44, // 79: corvo.v1.WorkerService.Heartbeat:input_type -> corvo.v1.HeartbeatRequest
+	29, // 80: corvo.v1.WorkerService.StreamLifecycle:input_type -> corvo.v1.LifecycleStreamRequest
+	47, // 81: corvo.v1.WorkerService.Subscribe:input_type -> corvo.v1.SubscribeRequest
+	49, // 82: corvo.v1.WorkerService.GetServerInfo:input_type -> corvo.v1.GetServerInfoRequest
+	10, // 83: corvo.v1.WorkerService.Enqueue:output_type -> corvo.v1.EnqueueResponse
+	13, // 84: corvo.v1.WorkerService.EnqueueBatch:output_type -> corvo.v1.EnqueueBatchResponse
+	16, // 85: corvo.v1.WorkerService.EnqueueWebhook:output_type -> corvo.v1.EnqueueWebhookResponse
+	18, // 86: corvo.v1.WorkerService.Fetch:output_type -> corvo.v1.FetchResponse
+	21, // 87: corvo.v1.WorkerService.FetchBatch:output_type -> corvo.v1.FetchBatchResponse
+	25, // 88: corvo.v1.WorkerService.Ack:output_type -> corvo.v1.AckResponse
+	28, // 89: corvo.v1.WorkerService.AckBatch:output_type -> corvo.v1.AckBatchResponse
+	37, // 90: corvo.v1.WorkerService.Fail:output_type -> corvo.v1.FailResponse
+	39, // 91: corvo.v1.WorkerService.Commit:output_type -> corvo.v1.CommitResponse
+	41, // 92: corvo.v1.WorkerService.Release:output_type -> corvo.v1.ReleaseResponse
+	46, // 93: corvo.v1.WorkerService.Heartbeat:output_type -> corvo.v1.HeartbeatResponse
+	33, // 94: corvo.v1.WorkerService.StreamLifecycle:output_type -> corvo.v1.LifecycleStreamResponse
+	48, // 95: corvo.v1.WorkerService.Subscribe:output_type -> corvo.v1.SubscribeEvent
+	50, // 96: corvo.v1.WorkerService.GetServerInfo:output_type -> corvo.v1.GetServerInfoResponse
+	83, // [83:97] is the sub-list for method output_type
+	69, // [69:83] is the sub-list for method input_type
+	69, // [69:69] is the sub-list for extension type_name
+	69, // [69:69] is the sub-list for extension extendee
+	0,  // [0:69] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_worker_proto_init() }
@@ -6669,18 +6993,19 @@ func file_corvo_v1_worker_proto_init() {
 	file_corvo_v1_worker_proto_msgTypes[4].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[5].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[11].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[13].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[15].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[25].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[28].OneofWrappers = []any{}
 	file_corvo_v1_worker_proto_msgTypes[29].OneofWrappers = []any{}
-	file_corvo_v1_worker_proto_msgTypes[31].OneofWrappers = []any{}
+	file_corvo_v1_worker_proto_msgTypes[32].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_worker_proto_rawDesc), len(file_corvo_v1_worker_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   51,
+			NumEnums:      4,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -52,6 +52,8 @@ class EventType(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     EVENT_TYPE_SIGNALLED: _ClassVar[EventType]
     EVENT_TYPE_CANCELLING: _ClassVar[EventType]
     EVENT_TYPE_UNDELETED: _ClassVar[EventType]
+    EVENT_TYPE_ROLLING_BACK: _ClassVar[EventType]
+    EVENT_TYPE_PARKED: _ClassVar[EventType]
 EVENT_TYPE_UNSPECIFIED: EventType
 EVENT_TYPE_ENQUEUED: EventType
 EVENT_TYPE_STARTED: EventType
@@ -92,6 +94,8 @@ EVENT_TYPE_RESUMED: EventType
 EVENT_TYPE_SIGNALLED: EventType
 EVENT_TYPE_CANCELLING: EventType
 EVENT_TYPE_UNDELETED: EventType
+EVENT_TYPE_ROLLING_BACK: EventType
+EVENT_TYPE_PARKED: EventType
 
 class ListEventsRequest(_message.Message):
     __slots__ = ()

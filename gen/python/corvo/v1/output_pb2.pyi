@@ -64,13 +64,11 @@ class OutputChunk(_message.Message):
     FENCE_FIELD_NUMBER: _ClassVar[int]
     OFFSET_FIELD_NUMBER: _ClassVar[int]
     ENTRIES_FIELD_NUMBER: _ClassVar[int]
-    POSITION_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     fence: int
     offset: int
     entries: _containers.RepeatedCompositeFieldContainer[OutputEntry]
-    position: str
-    def __init__(self, job_id: _Optional[str] = ..., fence: _Optional[int] = ..., offset: _Optional[int] = ..., entries: _Optional[_Iterable[_Union[OutputEntry, _Mapping]]] = ..., position: _Optional[str] = ...) -> None: ...
+    def __init__(self, job_id: _Optional[str] = ..., fence: _Optional[int] = ..., offset: _Optional[int] = ..., entries: _Optional[_Iterable[_Union[OutputEntry, _Mapping]]] = ...) -> None: ...
 
 class AppendOutputRequest(_message.Message):
     __slots__ = ()

@@ -39,14 +39,13 @@ _GZIP_COMPRESSION = GzipCompression()
 
 class StepService(Protocol):
     """
-    Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+    Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+    is unique within its job, so a handler that runs again can skip the work that it has done.
     """
     async def write_steps(self, request: WriteStepsRequest, ctx: RequestContext[WriteStepsRequest, WriteStepsResponse], /) -> WriteStepsResponse:
         """
-        Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-        Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-        because writing a step that is already recorded changes nothing.
+        Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+        for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -59,18 +58,16 @@ class StepService(Protocol):
     async def preview_retry(self, request: PreviewRetryRequest, ctx: RequestContext[PreviewRetryRequest, PreviewRetryResponse], /) -> PreviewRetryResponse:
         """
         Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-        has not finished, the response is empty.
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     async def signal_job(self, request: SignalJobRequest, ctx: RequestContext[SignalJobRequest, SignalJobResponse], /) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+        Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+        step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+        with `QUOTA_EXCEEDED`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -165,8 +162,8 @@ class StepServiceASGIApplication(ConnectASGIApplication[StepService]):
 
 class StepServiceClient(ConnectClient):
     """
-    Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+    Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+    is unique within its job, so a handler that runs again can skip the work that it has done.
     """
     def __init__(
         self,
@@ -200,9 +197,8 @@ class StepServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> WriteStepsResponse:
         """
-        Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-        Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-        because writing a step that is already recorded changes nothing.
+        Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+        for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
         """
         return await self.execute_unary(
             request=request,
@@ -252,8 +248,7 @@ class StepServiceClient(ConnectClient):
     ) -> PreviewRetryResponse:
         """
         Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-        has not finished, the response is empty.
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
         """
         return await self.execute_unary(
             request=request,
@@ -277,11 +272,10 @@ class StepServiceClient(ConnectClient):
         timeout_ms: int | None = None,
     ) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+        Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+        step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+        with `QUOTA_EXCEEDED`.
         """
         return await self.execute_unary(
             request=request,
@@ -323,14 +317,13 @@ class StepServiceClient(ConnectClient):
 
 class StepServiceSync(Protocol):
     """
-    Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+    Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+    is unique within its job, so a handler that runs again can skip the work that it has done.
     """
     def write_steps(self, request: WriteStepsRequest, ctx: RequestContext[WriteStepsRequest, WriteStepsResponse], /) -> WriteStepsResponse:
         """
-        Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-        Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-        because writing a step that is already recorded changes nothing.
+        Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+        for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -343,18 +336,16 @@ class StepServiceSync(Protocol):
     def preview_retry(self, request: PreviewRetryRequest, ctx: RequestContext[PreviewRetryRequest, PreviewRetryResponse], /) -> PreviewRetryResponse:
         """
         Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-        has not finished, the response is empty.
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
     def signal_job(self, request: SignalJobRequest, ctx: RequestContext[SignalJobRequest, SignalJobResponse], /) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+        Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+        step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+        with `QUOTA_EXCEEDED`.
         """
         raise ConnectError(Code.UNIMPLEMENTED, 'Not implemented')
 
@@ -447,8 +438,8 @@ class StepServiceWSGIApplication(ConnectWSGIApplication):
 
 class StepServiceClientSync(ConnectClientSync):
     """
-    Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+    Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+    is unique within its job, so a handler that runs again can skip the work that it has done.
     """
     def __init__(
         self,
@@ -482,9 +473,8 @@ class StepServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> WriteStepsResponse:
         """
-        Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-        Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-        because writing a step that is already recorded changes nothing.
+        Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+        for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
         """
         return self.execute_unary(
             request=request,
@@ -534,8 +524,7 @@ class StepServiceClientSync(ConnectClientSync):
     ) -> PreviewRetryResponse:
         """
         Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-        has not finished, the response is empty.
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
         """
         return self.execute_unary(
             request=request,
@@ -559,11 +548,10 @@ class StepServiceClientSync(ConnectClientSync):
         timeout_ms: int | None = None,
     ) -> SignalJobResponse:
         """
-        Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+        Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+        step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+        with `QUOTA_EXCEEDED`.
         """
         return self.execute_unary(
             request=request,

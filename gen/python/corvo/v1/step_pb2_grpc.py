@@ -26,8 +26,8 @@ if _version_not_supported:
 
 
 class StepServiceStub:
-    """Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+    """Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+    is unique within its job, so a handler that runs again can skip the work that it has done.
     """
 
     def __init__(self, channel):
@@ -64,14 +64,13 @@ class StepServiceStub:
 
 
 class StepServiceServicer:
-    """Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+    """Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+    is unique within its job, so a handler that runs again can skip the work that it has done.
     """
 
     def WriteSteps(self, request, context):
-        """Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-        Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-        because writing a step that is already recorded changes nothing.
+        """Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+        for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -86,19 +85,17 @@ class StepServiceServicer:
 
     def PreviewRetry(self, request, context):
         """Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-        has not finished, the response is empty.
+        nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SignalJob(self, request, context):
-        """Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-        several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-        gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-        signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-        `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+        """Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+        step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+        signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+        with `QUOTA_EXCEEDED`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -149,8 +146,8 @@ def add_StepServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class StepService:
-    """Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-    a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+    """Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+    is unique within its job, so a handler that runs again can skip the work that it has done.
     """
 
     @staticmethod

@@ -260,6 +260,7 @@ export const methods = {
     {"name":"hostname","kind":"text","help":["The name of the machine on which the worker runs.","It appears in the list of workers."]},
     {"name":"timeout","kind":"seconds","max":86400,"help":["How many seconds the worker may hold a job before it must acknowledge the job or send a heartbeat.","The default is 60.","The value also sets how long this request waits for a job, up to 60 seconds.","If you omit it, the request waits for 30 seconds."]},
     {"name":"pattern","kind":"text","help":["Fetches from all queues that match this pattern, for example thumbnails.*.","The queues take turns."]},
+    {"name":"stop_grace_ms","kind":"milliseconds","optional":true,"max":86400000,"help":["How long a handler gets to end after the server has asked it to stop, for example at its time limit.","The server then ends the lease, even if the worker renews it.","The default is 30,000."]},
   ]},
   fetchBatch: {"routes":[{"verb":"POST","path":"/api/v1/fetch/batch","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"rowsField":"jobs","fields":[
     {"name":"queues","kind":"text","repeated":true,"help":["The queues to fetch from, in order of preference.","Corvo takes jobs from the first queue that has any available.","You must send either this flag or {pattern}."]},
@@ -269,6 +270,7 @@ export const methods = {
     {"name":"count","kind":"integer","help":["The maximum number of jobs to fetch.","The default is 1."]},
     {"name":"free_slots","kind":"integer","optional":true,"help":["How many of the requested jobs the worker can start immediately.","The remaining jobs are prefetched and wait inside the worker.","Corvo never prefetches a job that is on its last attempt or is suspected of crashing workers.","Nor does it prefetch a job that has limits, a group or a time limit, or whose queue has a rate limit.","If you pass 0, the request does not wait for jobs.","By default, Corvo assumes that the worker can start all requested jobs."]},
     {"name":"pattern","kind":"text","help":["Fetches from all queues that match this pattern, for example thumbnails.*.","The queues take turns."]},
+    {"name":"stop_grace_ms","kind":"milliseconds","optional":true,"max":86400000,"help":["How long a handler gets to end after the server has asked it to stop, for example at its time limit.","The server then ends the lease, even if the worker renews it.","The default is 30,000."]},
   ]},
   ack: {"routes":[{"verb":"POST","path":"/api/v1/ack/{job_id}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -286,6 +288,7 @@ export const methods = {
     {"name":"exit_reason","kind":"text","help":["This flag exists only for clients of Corvo 0.3, and the server ignores it."]},
     {"name":"artifacts","kind":"object","repeated":true,"help":["Links to files that the job produced.","Their names and URLs may total 256 KiB.","Corvo keeps the links until the job runs again.","You cannot send artifacts when {agent_status} is continue or hold."]},
     {"name":"limits","kind":"object","repeated":true,"help":["Reports for the limits in the job's flow.limits.","A report can correct how much of a rate limit the attempt used.","It can also pause the jobs that share this job's key in that limit, for example after an API responds with status 429."]},
+    {"name":"result_error","kind":"text","help":["Why the handler's result cannot be stored.","Pass it in place of the result.","The job completes, and only callers that ask for its result get an error.","Text beyond 4 KiB is truncated."]},
   ]},
   ackBatch: {"routes":[{"verb":"POST","path":"/api/v1/ack/batch","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"acks","kind":"object","repeated":true,"required":true,"help":["The jobs to acknowledge."]},
@@ -300,6 +303,8 @@ export const methods = {
     {"name":"retry_after_ms","kind":"milliseconds","optional":true,"min":0,"max":31622400000,"help":["How long to wait before the next attempt, instead of the job's usual backoff delay.","Pass 0 to retry immediately.","You cannot combine this flag with {final}."]},
     {"name":"final","kind":"bool","help":["Moves the job to the dead state even if it has attempts left.","Use this for errors that a retry cannot fix."]},
     {"name":"limits","kind":"object","repeated":true,"help":["Reports for the limits in the job's flow.limits.","A report can correct how much of a rate limit the attempt used.","It can also pause the jobs that share this job's key in that limit, for example after an API responds with status 429."]},
+    {"name":"reason","kind":"text","words":["discarded","rejected","timed_out","cancelled","exhausted"],"help":["Why the handler has ended, if it discarded the job or ended with the failure of a step.","It implies {final}.","Every reason except exhausted rolls a workflow back.","A workflow that fails for good without a reason is parked."]},
+    {"name":"failed_steps","kind":"text","repeated":true,"help":["The full names of the failed steps whose errors ended the handler.","A retry of the job runs them again."]},
   ]},
   commit: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/commit","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -315,6 +320,7 @@ export const methods = {
     {"name":"worker_id","kind":"text","help":["The worker ID that you used to fetch the job.","Corvo uses it to identify the lease only if you omit {fence}."]},
     {"name":"attempt","kind":"integer","help":["The attempt number that you received with the job.","Corvo uses it to identify the lease only if you omit {fence}."]},
     {"name":"limits","kind":"object","repeated":true,"help":["Reports for the limits in the job's flow.limits.","A report can correct how much of a rate limit the attempt used.","It can also pause the jobs that share this job's key in that limit, for example after an API responds with status 429."]},
+    {"name":"result_error","kind":"text","help":["Why the handler's result cannot be stored.","Pass it in place of the result.","The job completes, and only callers that ask for its result get an error.","Text beyond 4 KiB is truncated."]},
   ]},
   release: {"routes":[{"verb":"POST","path":"/api/v1/release/{job_id}","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job."]},
@@ -327,7 +333,6 @@ export const methods = {
     {"name":"reason","kind":"text","help":["Why the worker released or cancelled the job.","It appears on the job as release_reason.","Text beyond 4 KiB is truncated."]},
     {"name":"count_attempt","kind":"bool","help":["Counts this delivery as an attempt, and moves the job to the back of its priority level so that other jobs run first."]},
     {"name":"unstarted","kind":"bool","help":["Set this if the worker prefetched the job but never started it.","The release is then not counted in the job's releases field."]},
-    {"name":"between_steps","kind":"bool","help":["Set this if the release interrupts none of the job's steps.","That is true if each step function that started under this lease either has a recorded outcome or asked for the release.","Without this flag, Corvo treats the steps that were running as interrupted.","An interrupted step that allows more attempts runs again, even if someone cancels the job in the meantime."]},
     {"name":"limits","kind":"object","repeated":true,"help":["Reports for the limits in the job's flow.limits.","A report can correct how much of a rate limit the attempt used.","It can also pause the jobs that share this job's key in that limit, for example after an API responds with status 429."]},
   ]},
   heartbeat: {"routes":[{"verb":"POST","path":"/api/v1/heartbeat","hasBody":true}],"hasDryRun":true,"fields":[
@@ -344,16 +349,16 @@ export const methods = {
   ]},
   retryJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/retry","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
-    {"name":"from_step","kind":"text","help":["Runs a finished job again from this step, by removing the step's record and the records of all steps that followed it.","The removed steps get new idempotency keys by the same rule as with {from_start}.","You need {force} if a removed step may have undone a step that is kept, for example if the retry removes a refund and keeps the charge.","By default, a job continues after its completed steps.","It can also fail if the handler ran further steps after a failure or cancellation, because those steps may have undone earlier work."]},
-    {"name":"from_start","kind":"bool","help":["Runs a finished job again from the beginning, by removing all of its steps.","A step whose function has completed gets a new idempotency key, so other services perform its action again.","A step whose function failed or was cancelled gets a new key if the handler went on to further steps afterwards."]},
-    {"name":"keep_steps","kind":"bool","help":["Keeps the records of all steps that you do not name.","With {from_step}, only that step runs again, and later steps do not.","If the named step started a child job and has not completed, the same child resumes and no new child starts.","Without {from_step}, the job continues after its recorded steps.","It does so even if it has completed, or if its handler ran further steps after a failure or cancellation.","You need the permission jobs:approve, because the steps that are kept may rely on a result that the retry changes."]},
-    {"name":"force","kind":"bool","help":["Lets the retry go ahead although some of the job's work may not have been undone.","With {from_start} or {from_step}, that work is repeated.","For example, a card whose refund failed can be charged again.","Without {from_start} or {from_step}, force continues a rollback that has stopped because child jobs did not undo their steps.","The steps that started those children are not undone either.","Set force only if nothing is left to undo, or if you have undone it in another way.","If you combine force with {from_step}, you must also be sure that none of the steps that the retry keeps was undone.","You need the permission jobs:approve."]},
-    {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled"],"help":["Retries the job only if it is in one of these states, and fails with WRONG_STATE otherwise.","For example, scheduled prevents a second click on \"Send now\" from repeating a job that has just completed.","If you list active, a running job is taken from its worker, and can start again before its handler has stopped."]},
+    {"name":"if_state","kind":"text","repeated":true,"words":["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"],"help":["Retries the job only if it is in one of these states, and fails with WRONG_STATE otherwise.","For example, scheduled prevents a second click on \"Send now\" from repeating a job that has just completed.","If you list active, a running job is taken from its worker, and can start again before its handler has stopped."]},
+    {"name":"as_new","kind":"bool","help":["Enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act again.","The old job then points to the new one, and cannot be retried any more.","You need the permission jobs:approve."]},
+    {"name":"from_step","kind":"text","help":["Gives the new job the results, undos and points of no return of the steps before this one.","It requires {as_new}, must name a step outside of groups, and is rejected if one of those earlier steps was undone."]},
+    {"name":"skip_undo","kind":"bool","help":["Gives up the undo that has parked the job, and continues the rollback.","You need the permission jobs:approve."]},
   ]},
   cancelJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/cancel","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
     {"name":"note","kind":"text","help":["An explanation of why you are making the change.","It is recorded in the audit log, and its first 256 bytes appear as the reason in the job's event."]},
-    {"name":"force","kind":"bool","help":["Immediately stops a job that has steps, along with its children.","By default its handler receives the cancellation first, so that it can undo its steps."]},
+    {"name":"force","kind":"bool","help":["Stops a workflow and its children immediately, and leaves their work in place.","No undo runs."]},
+    {"name":"undo_anyway","kind":"bool","help":["Rolls a workflow back although it has passed a point of no return.","You need the permission jobs:approve."]},
   ]},
   holdJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/hold","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
@@ -367,13 +372,10 @@ export const methods = {
   rejectJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/reject","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
     {"name":"revise","kind":"bool","help":["Sends the job back to its queue with a fresh set of attempts, instead of moving it to the dead state.","You must also set at least one of {payload}, {checkpoint} and {note}.","You need the permission jobs:approve."]},
-    {"name":"payload","kind":"json","help":["A replacement payload, as JSON.","It requires {revise}.","If you omit it, the job keeps its payload."]},
+    {"name":"payload","kind":"json","help":["A replacement payload, as JSON.","It requires {revise}, and is rejected for a workflow."]},
     {"name":"checkpoint","kind":"json","help":["A replacement checkpoint, as JSON.","It requires {revise}.","If you omit it, the job keeps its checkpoint."]},
     {"name":"note","kind":"text","help":["Why you are rejecting the job.","Corvo stores the note on the job.","With {revise}, the worker also receives it as revision_note."]},
     {"name":"hold_id","kind":"text","help":["The ID of the hold or question that you are deciding on.","This flag is required to say no to a question that one of the job's steps has asked.","It is also required if you identify the job by its key.","In other cases, the default is the first of the job's holds."]},
-    {"name":"from_step","kind":"text","help":["Runs the revised job again from this step, by removing the step's record and the records of all steps that followed it.","It requires {revise}."]},
-    {"name":"from_start","kind":"bool","help":["Runs the revised job again from the beginning, by removing all of its steps.","It requires {revise}."]},
-    {"name":"keep_steps","kind":"bool","help":["Keeps the results of the job's steps when you revise it.","Those results were computed before you replaced the payload or checkpoint.","If you replace the payload or checkpoint of a job with steps, you must set this flag, {from_step} or {from_start}.","Whichever you choose, any step that has asked a person a question asks it again.","This flag requires {revise}."]},
   ]},
   moveJob: {"routes":[{"verb":"POST","path":"/api/v1/jobs/{job_id}/move","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
@@ -388,6 +390,7 @@ export const methods = {
   ]},
   deleteJob: {"routes":[{"verb":"DELETE","path":"/api/v1/jobs/{job_id}","hasBody":false}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
+    {"name":"force","kind":"bool","help":["Deletes an unfinished workflow although it has undos, which then never run."]},
   ]},
   searchJobs: {"routes":[{"verb":"POST","path":"/api/v1/jobs/search","hasBody":true}],"isRead":true,"rowsField":"jobs","paging":{"cursorField":"cursor","nextField":"cursor","pageDefault":50,"pageMax":1000},"fields":[
     {"name":"queue","kind":"text","help":["Matches jobs in this queue."]},
@@ -714,10 +717,8 @@ export const methods = {
   ]},
   previewRetry: {"routes":[{"verb":"GET","path":"/api/v1/jobs/{job_id}/retry-preview","hasBody":false}],"isRead":true,"rowsField":"repeated_steps","fields":[
     {"name":"job_id","kind":"text","required":true,"help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
-    {"name":"from_step","kind":"text","help":["Previews a retry from this step."]},
-    {"name":"from_start","kind":"bool","help":["Previews a retry from the beginning."]},
-    {"name":"keep_steps","kind":"bool","help":["Previews a retry that keeps the results of all steps except the one in {from_step}."]},
-    {"name":"force","kind":"bool","help":["Previews a retry that goes ahead although some of the job's work may not have been undone."]},
+    {"name":"as_new","kind":"bool","help":["Previews a retry as a new job."]},
+    {"name":"from_step","kind":"text","help":["Previews a new job that starts at this step.","It requires {as_new}."]},
   ]},
   signalJob: {"routes":[{"verb":"POST","path":"/api/v1/signals","hasBody":true}],"hasRequestId":true,"hasDryRun":true,"fields":[
     {"name":"job_id","kind":"text","help":["The ID of the job.","You can also identify the job by its key, as idempotency:KEY or unique:QUEUE=KEY."]},
@@ -801,7 +802,7 @@ export const declaredCommands = [
   {"method":"deleteApprovalPolicy","command":"approval-policy delete <id>","example":["apol_18a3f7c2e41b9a000000000c41"],"summary":"delete an approval policy","note":["Jobs that the policy has already held stay held until you approve or reject them."],"success":["approval policy deleted: {id}"],"resource":"approval-policies","groupSummary":"inspect and replays agent jobs, and manages approval policies"},
   {"method":"deleteRole","command":"role delete <name>","example":["pauser"],"summary":"delete a custom role and remove it from all API keys","note":["The request succeeds even if the role does not exist."],"success":["Role {name} deleted"],"resource":"auth","groupSummary":"manage API keys, roles and single sign-on, and provides the audit log"},
   {"method":"getJob","command":"job show <job...>","example":["job_18a3f7c2e41b9a000000000c41","job_18a3f7c2e41b9a000000000c41 -o json | jq .errors","- < ids.txt"],"summary":"show all details of a job, as JSON","alias":["inspect"],"resource":"jobs","groupSummary":"inspect and changes individual jobs"},
-  {"method":"cancelJob","command":"job cancel <job...>","example":["job_18a3f7c2e41b9a000000000c41","- --note INC-4412 < ids.txt","job_18a3f7c2e41b9a000000000c41 --force"],"summary":"cancel unfinished jobs","note":["If a job is running, its worker finds out at once, or with its next heartbeat at the latest. Until then, the job's status is cancelling. A job with recorded steps is cancelling until its handler has undone them."],"success":["Job {job_id}: {status}"],"resource":"jobs","groupSummary":"inspect and changes individual jobs"},
+  {"method":"cancelJob","command":"job cancel <job...>","example":["job_18a3f7c2e41b9a000000000c41","- --note INC-4412 < ids.txt","job_18a3f7c2e41b9a000000000c41 --force"],"summary":"cancel unfinished jobs","note":["If a job is running, its worker finds out at once, or with its next heartbeat at the latest. Until then, the job's status is cancelling. A workflow is cancelling until its undo jobs have completed."],"success":["Job {job_id}: {status}"],"resource":"jobs","groupSummary":"inspect and changes individual jobs"},
   {"method":"holdJob","command":"job hold <job...>","example":["job_18a3f7c2e41b9a000000000c41","- --note INC-4412 < ids.txt"],"summary":"hold jobs until they are approved or rejected","note":["A held job does not run. Use corvo approve to release it, or corvo reject to mark it as dead."],"success":["Job {job_id} held"],"resource":"jobs","groupSummary":"inspect and changes individual jobs"},
   {"method":"approveJob","command":"job approve <job...>","example":["job_18a3f7c2e41b9a000000000c41","job_18a3f7c2e41b9a000000000c41 --hold-id hold_mjx3k2a1_2f5_1","- --note INC-4412 < ids.txt"],"summary":"approve held jobs","note":["An approved job goes to the back of its queue. If it is scheduled for later, it waits until then."],"success":["Job {job_id} approved"],"resource":"jobs","groupSummary":"inspect and changes individual jobs"},
   {"method":"createBatch","command":"batch create","example":["--callback reports.done","--callback reports.done --callback-payload '{\"report\": 7}' -o name"],"summary":"create an empty batch, then add jobs with corvo enqueue --batch","note":["You can add jobs until you run corvo batch seal. The callback job is enqueued once the batch is sealed and all of its jobs have finished."],"flags":"callback=callback_queue","omit":"callback_options","success":["Batch opened: {batch_id}"],"name":"{batch_id}","resource":"batch","groupSummary":"manage groups of related jobs"},

@@ -40,7 +40,9 @@ export const eventTypes = [
   "resumed",
   "signalled",
   "cancelling",
-  "undeleted"
+  "undeleted",
+  "rolling_back",
+  "parked"
 ] as const;
 
 /** The position of each type in `eventTypes`. The engine stores these numbers. */
@@ -84,4 +86,6 @@ export const EventType = {
   signalled: 36,
   cancelling: 37,
   undeleted: 38,
+  rollingBack: 39,
+  parked: 40,
 } as const;

@@ -1,7 +1,7 @@
 import type { Rules } from "./field-rules.js";
-import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepCallRules, StepOutcomeRules, StepUpdateRules, StepWaitRules, StepWriteRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
+import { AckBatchItemRules, AckBatchRequestRules, AckRequestRules, AgentConfigRules, BatchCallbackRules, ChainRules, ChainStepRules, CommitRequestRules, EnqueueBatchRequestRules, EnqueueRequestRules, FailRequestRules, FetchBatchRequestRules, FetchRequestRules, FlowRules, HeartbeatJobUpdateRules, HeartbeatRequestRules, JobArtifactRules, JobOptionsRules, LifecycleEnqueueItemRules, LifecycleStreamRequestRules, LimitReportRules, LimitUseRules, noRules, ReleaseRequestRules, SequenceRules, StepFinishRules, StepStartRules, StepUpdateRules, StepWaitRules, SuspensionRules, UsageReportRules, WorkerFactsRules, WriteStepsRequestRules } from "./field-rules.js";
 import { AckBatchItemReader, AckBatchRequestReader, AckRequestReader, AgentConfigReader, BatchCallbackReader, BatchCountsReader, ChainReader, ChainStepReader, CommitRequestReader, EnqueueBatchRequestReader, EnqueueRequestReader, FailRequestReader, FetchBatchRequestReader, FetchRequestReader, HeartbeatJobUpdateReader, HeartbeatRequestReader, JobArtifactReader, JobBatchReader, JobOptionsReader, LifecycleEnqueueItemReader, LifecycleStreamRequestReader, QueueSelectorReader, QueueSetReader, ReleaseRequestReader, UsageReportReader, WorkerFactsReader } from "./v1/worker_fast.js";
-import { StepCallReader, StepOutcomeReader, StepUpdateReader, StepWaitReader, StepWriteReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
+import { StepFinishReader, StepStartReader, StepUpdateReader, StepWaitReader, SuspensionReader, WriteStepsRequestReader } from "./v1/step_fast.js";
 import { FlowReader, LimitReportReader, LimitUseReader, SequenceReader } from "./v1/flow_fast.js";
 
 // @generated from proto/ by protoc-gen-corvo-tables. Do not edit.
@@ -85,6 +85,7 @@ export function checkFetchRequest<O, V>(r: FetchRequestReader, c: FieldChecker<O
   if (r.leaseDuration !== 0 && (v = c.number(r.leaseDuration, "lease_duration", FetchRequestRules.leaseDuration)) !== undefined) return v;
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FetchRequestRules.requestId, o)) !== undefined) return v;
   if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", FetchRequestRules.pattern, o)) !== undefined) return v;
+  if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", FetchRequestRules.stopGraceMs)) !== undefined) return v;
   return undefined;
 }
 
@@ -100,6 +101,7 @@ export function checkFetchBatchRequest<O, V>(r: FetchBatchRequestReader, c: Fiel
   if (r.leaseDuration !== 0 && (v = c.number(r.leaseDuration, "lease_duration", FetchBatchRequestRules.leaseDuration)) !== undefined) return v;
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FetchBatchRequestRules.requestId, o)) !== undefined) return v;
   if (r.patternEnd > r.patternStart && (v = c.text(buf, r.patternStart, r.patternEnd, "pattern", FetchBatchRequestRules.pattern, o)) !== undefined) return v;
+  if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", FetchBatchRequestRules.stopGraceMs)) !== undefined) return v;
   return undefined;
 }
 
@@ -123,6 +125,7 @@ export function checkAckRequest<O, V>(r: AckRequestReader, c: FieldChecker<O, V>
   for (let i = 0; i < r.artifactsCount; i++) artifactsBytes += r.artifactsEnd[i] - r.artifactsStart[i];
   if (r.artifactsCount > 0 && (v = c.list(r.artifactsCount, artifactsBytes, "artifacts", AckRequestRules.artifacts)) !== undefined) return v;
   if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", AckRequestRules.limits)) !== undefined) return v;
+  if (r.resultErrorEnd > r.resultErrorStart && (v = c.text(buf, r.resultErrorStart, r.resultErrorEnd, "result_error", AckRequestRules.resultError, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -147,6 +150,9 @@ export function checkFailRequest<O, V>(r: FailRequestReader, c: FieldChecker<O, 
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", FailRequestRules.requestId, o)) !== undefined) return v;
   if (r.hasRetryAfterMs && (v = c.number(r.retryAfterMs, "retry_after_ms", FailRequestRules.retryAfterMs)) !== undefined) return v;
   if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", FailRequestRules.limits)) !== undefined) return v;
+  if (r.failedStepsCount > 0 && (v = c.list(r.failedStepsCount, 0, "failed_steps", FailRequestRules.failedSteps)) !== undefined) return v;
+  for (let i = 0; i < r.failedStepsCount; i++)
+  if ((v = c.text(buf, r.failedStepsStart[i], r.failedStepsEnd[i], "", FailRequestRules.failedSteps.items, o)) !== undefined) return c.within(`failed_steps[${i}]`, v);
   return undefined;
 }
 
@@ -165,6 +171,7 @@ export function checkCommitRequest<O, V>(r: CommitRequestReader, c: FieldChecker
   if (r.workerIdEnd > r.workerIdStart && (v = c.text(buf, r.workerIdStart, r.workerIdEnd, "worker_id", CommitRequestRules.workerId, o)) !== undefined) return v;
   if (r.requestIdEnd > r.requestIdStart && (v = c.text(buf, r.requestIdStart, r.requestIdEnd, "request_id", CommitRequestRules.requestId, o)) !== undefined) return v;
   if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", CommitRequestRules.limits)) !== undefined) return v;
+  if (r.resultErrorEnd > r.resultErrorStart && (v = c.text(buf, r.resultErrorStart, r.resultErrorEnd, "result_error", CommitRequestRules.resultError, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -206,6 +213,7 @@ export function checkLifecycleStreamRequest<O, V>(r: LifecycleStreamRequestReade
   if (r.cancelFetchEnd > r.cancelFetchStart && (v = c.text(buf, r.cancelFetchStart, r.cancelFetchEnd, "cancel_fetch", LifecycleStreamRequestRules.cancelFetch, o)) !== undefined) return v;
   if (r.hasQueueSet && (v = checkQueueSet(sharedQueueSet.read(buf, r.queueSetStart, r.queueSetEnd), c, o)) !== undefined) return c.within("queue_set", v);
   if (r.queueSetIdEnd > r.queueSetIdStart && (v = c.text(buf, r.queueSetIdStart, r.queueSetIdEnd, "queue_set_id", LifecycleStreamRequestRules.queueSetId, o)) !== undefined) return v;
+  if (r.hasStopGraceMs && (v = c.number(r.stopGraceMs, "stop_grace_ms", LifecycleStreamRequestRules.stopGraceMs)) !== undefined) return v;
   return undefined;
 }
 
@@ -278,6 +286,7 @@ export function checkAckBatchItem<O, V>(r: AckBatchItemReader, c: FieldChecker<O
   for (let i = 0; i < r.artifactsCount; i++) artifactsBytes += r.artifactsEnd[i] - r.artifactsStart[i];
   if (r.artifactsCount > 0 && (v = c.list(r.artifactsCount, artifactsBytes, "artifacts", AckBatchItemRules.artifacts)) !== undefined) return v;
   if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", AckBatchItemRules.limits)) !== undefined) return v;
+  if (r.resultErrorEnd > r.resultErrorStart && (v = c.text(buf, r.resultErrorStart, r.resultErrorEnd, "result_error", AckBatchItemRules.resultError, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -443,9 +452,11 @@ export function checkStepUpdate<O, V>(r: StepUpdateReader, c: FieldChecker<O, V>
   const { buf } = r;
   let v: V | undefined;
   if ((v = c.text(buf, r.jobIdStart, r.jobIdEnd, "job_id", StepUpdateRules.jobId, o)) !== undefined) return v;
-  if (r.stepsCount > 0 && (v = c.list(r.stepsCount, 0, "steps", StepUpdateRules.steps)) !== undefined) return v;
   if (r.cursorEnd > r.cursorStart && (v = c.text(buf, r.cursorStart, r.cursorEnd, "cursor", StepUpdateRules.cursor, o)) !== undefined) return v;
+  if (r.finishCount > 0 && (v = c.list(r.finishCount, 0, "finish", StepUpdateRules.finish)) !== undefined) return v;
+  if (r.startCount > 0 && (v = c.list(r.startCount, 0, "start", StepUpdateRules.start)) !== undefined) return v;
   if (r.hasSuspend && (v = checkSuspension(sharedSuspension.read(buf, r.suspendStart, r.suspendEnd), c, o)) !== undefined) return c.within("suspend", v);
+  if (r.parkEnd > r.parkStart && (v = c.text(buf, r.parkStart, r.parkEnd, "park", StepUpdateRules.park, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -494,19 +505,30 @@ export function checkSequence<O, V>(r: SequenceReader, c: FieldChecker<O, V>, o:
   return undefined;
 }
 
-export function checkStepWrite<O, V>(r: StepWriteReader, c: FieldChecker<O, V>, o: O): V | undefined {
+export function checkStepFinish<O, V>(r: StepFinishReader, c: FieldChecker<O, V>, o: O): V | undefined {
   if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
-  if ((v = c.text(buf, r.nameStart, r.nameEnd, "name", StepWriteRules.name, o)) !== undefined) return v;
-  if (r.hasRun && (v = checkStepOutcome(sharedStepOutcome.read(buf, r.runStart, r.runEnd), c, o)) !== undefined) return c.within("run", v);
+  if ((v = c.text(buf, r.nameStart, r.nameEnd, "name", StepFinishRules.name, o)) !== undefined) return v;
+  if (r.resultJsonEnd > r.resultJsonStart && (v = c.text(buf, r.resultJsonStart, r.resultJsonEnd, "result_json", StepFinishRules.resultJson, o)) !== undefined) return v;
+  if (r.errorEnd > r.errorStart && (v = c.text(buf, r.errorStart, r.errorEnd, "error", StepFinishRules.error, o)) !== undefined) return v;
+  if (r.hasRetryAfterMs && (v = c.number(r.retryAfterMs, "retry_after_ms", StepFinishRules.retryAfterMs)) !== undefined) return v;
+  if (r.hasUsage && (v = checkUsageReport(sharedUsageReport.read(buf, r.usageStart, r.usageEnd), c, o)) !== undefined) return c.within("usage", v);
+  return undefined;
+}
+
+export function checkStepStart<O, V>(r: StepStartReader, c: FieldChecker<O, V>, o: O): V | undefined {
+  if (r.hasUnknown) return c.notCanonical;
+  const { buf } = r;
+  let v: V | undefined;
+  if ((v = c.text(buf, r.nameStart, r.nameEnd, "name", StepStartRules.name, o)) !== undefined) return v;
+  if (r.branchEnd > r.branchStart && (v = c.text(buf, r.branchStart, r.branchEnd, "branch", StepStartRules.branch, o)) !== undefined) return v;
+  if (r.fingerprintEnd > r.fingerprintStart && (v = c.text(buf, r.fingerprintStart, r.fingerprintEnd, "fingerprint", StepStartRules.fingerprint, o)) !== undefined) return v;
+  if (r.maxAttempts !== 0 && (v = c.number(r.maxAttempts, "max_attempts", StepStartRules.maxAttempts)) !== undefined) return v;
+  if (r.reserveUsd !== 0 && (v = c.number(r.reserveUsd, "reserve_usd", StepStartRules.reserveUsd)) !== undefined) return v;
+  if (r.hasUndo && (v = checkEnqueueRequest(sharedEnqueueRequest.read(buf, r.undoStart, r.undoEnd), c, o)) !== undefined) return c.within("undo", v);
   if (r.hasWait && (v = checkStepWait(sharedStepWait.read(buf, r.waitStart, r.waitEnd), c, o)) !== undefined) return c.within("wait", v);
-  if (r.hasCall && (v = checkStepCall(sharedStepCall.read(buf, r.callStart, r.callEnd), c, o)) !== undefined) return c.within("call", v);
-  if (r.reserveUsd !== 0 && (v = c.number(r.reserveUsd, "reserve_usd", StepWriteRules.reserveUsd)) !== undefined) return v;
-  if (r.hasSettle && (v = checkUsageReport(sharedUsageReport.read(buf, r.settleStart, r.settleEnd), c, o)) !== undefined) return c.within("settle", v);
-  if (r.skipSignalEnd > r.skipSignalStart && (v = c.text(buf, r.skipSignalStart, r.skipSignalEnd, "skip_signal", StepWriteRules.skipSignal, o)) !== undefined) return v;
-  if (r.maxAttempts !== 0 && (v = c.number(r.maxAttempts, "max_attempts", StepWriteRules.maxAttempts)) !== undefined) return v;
-  if (r.undoKeyEnd > r.undoKeyStart && (v = c.text(buf, r.undoKeyStart, r.undoKeyEnd, "undo_key", StepWriteRules.undoKey, o)) !== undefined) return v;
+  if (r.hasChild && (v = checkEnqueueRequest(sharedEnqueueRequest.read(buf, r.childStart, r.childEnd), c, o)) !== undefined) return c.within("child", v);
   return undefined;
 }
 
@@ -516,26 +538,8 @@ export function checkSuspension<O, V>(r: SuspensionReader, c: FieldChecker<O, V>
   if (r.hasUnknown) return c.notCanonical;
   const { buf } = r;
   let v: V | undefined;
-  if (r.stepsCount === 0) return c.missing("steps");
-  if (r.stepsCount > 0 && (v = c.list(r.stepsCount, 0, "steps", SuspensionRules.steps)) !== undefined) return v;
-  for (let i = 0; i < r.stepsCount; i++)
-  if ((v = c.text(buf, r.stepsStart[i], r.stepsEnd[i], "", SuspensionRules.steps.items, o)) !== undefined) return c.within(`steps[${i}]`, v);
   if (r.count !== 0 && (v = c.number(r.count, "count", SuspensionRules.count)) !== undefined) return v;
   if (r.limitsCount > 0 && (v = c.list(r.limitsCount, 0, "limits", SuspensionRules.limits)) !== undefined) return v;
-  return undefined;
-}
-
-const sharedStepOutcome = new StepOutcomeReader();
-
-export function checkStepOutcome<O, V>(r: StepOutcomeReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.notCanonical;
-  const { buf } = r;
-  let v: V | undefined;
-  if (r.resultJsonEnd > r.resultJsonStart && (v = c.text(buf, r.resultJsonStart, r.resultJsonEnd, "result_json", StepOutcomeRules.resultJson, o)) !== undefined) return v;
-  if (r.errorEnd > r.errorStart && (v = c.text(buf, r.errorStart, r.errorEnd, "error", StepOutcomeRules.error, o)) !== undefined) return v;
-  if (r.durationMs !== 0 && (v = c.number(r.durationMs, "duration_ms", StepOutcomeRules.durationMs)) !== undefined) return v;
-  if (r.hasUsage && (v = checkUsageReport(sharedUsageReport.read(buf, r.usageStart, r.usageEnd), c, o)) !== undefined) return c.within("usage", v);
-  if (r.errorReasonEnd > r.errorReasonStart && (v = c.text(buf, r.errorReasonStart, r.errorReasonEnd, "error_reason", StepOutcomeRules.errorReason, o)) !== undefined) return v;
   return undefined;
 }
 
@@ -548,22 +552,11 @@ export function checkStepWait<O, V>(r: StepWaitReader, c: FieldChecker<O, V>, o:
   if (r.signalsCount > 0 && (v = c.list(r.signalsCount, 0, "signals", StepWaitRules.signals)) !== undefined) return v;
   for (let i = 0; i < r.signalsCount; i++)
   if ((v = c.text(buf, r.signalsStart[i], r.signalsEnd[i], "", StepWaitRules.signals.items, o)) !== undefined) return c.within(`signals[${i}]`, v);
-  if (r.stepsCount > 0 && (v = c.list(r.stepsCount, 0, "steps", StepWaitRules.steps)) !== undefined) return v;
-  for (let i = 0; i < r.stepsCount; i++)
-  if ((v = c.text(buf, r.stepsStart[i], r.stepsEnd[i], "", StepWaitRules.steps.items, o)) !== undefined) return c.within(`steps[${i}]`, v);
+  if (r.childrenCount > 0 && (v = c.list(r.childrenCount, 0, "children", StepWaitRules.children)) !== undefined) return v;
+  for (let i = 0; i < r.childrenCount; i++)
+  if ((v = c.text(buf, r.childrenStart[i], r.childrenEnd[i], "", StepWaitRules.children.items, o)) !== undefined) return c.within(`children[${i}]`, v);
   if (r.questionEnd > r.questionStart && (v = c.text(buf, r.questionStart, r.questionEnd, "question", StepWaitRules.question, o)) !== undefined) return v;
   if (r.hasTimeoutMs && (v = c.number(r.timeoutMs, "timeout_ms", StepWaitRules.timeoutMs)) !== undefined) return v;
   if (r.hasDeadline && (v = c.timestamp(buf, r.deadlineStart, r.deadlineEnd, "deadline")) !== undefined) return v;
-  return undefined;
-}
-
-const sharedStepCall = new StepCallReader();
-
-export function checkStepCall<O, V>(r: StepCallReader, c: FieldChecker<O, V>, o: O): V | undefined {
-  if (r.hasUnknown) return c.notCanonical;
-  const { buf } = r;
-  let v: V | undefined;
-  if (r.hasJob && (v = checkEnqueueRequest(sharedEnqueueRequest.read(buf, r.jobStart, r.jobEnd), c, o)) !== undefined) return c.within("job", v);
-  if (r.fingerprintEnd > r.fingerprintStart && (v = c.text(buf, r.fingerprintStart, r.fingerprintEnd, "fingerprint", StepCallRules.fingerprint, o)) !== undefined) return v;
   return undefined;
 }

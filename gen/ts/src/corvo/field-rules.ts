@@ -280,6 +280,7 @@ export const FetchRequestRules = /*@__PURE__*/ (() => ({
   leaseDuration: { ...noRules, max: 86400 },
   requestId: { ...noRules, maxLength: 128 },
   pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
+  stopGraceMs: { ...noRules, max: 86400000 },
 }))();
 
 export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
@@ -289,6 +290,7 @@ export const FetchBatchRequestRules = /*@__PURE__*/ (() => ({
   leaseDuration: { ...noRules, max: 86400 },
   requestId: { ...noRules, maxLength: 128 },
   pattern: { ...noRules, maxLength: 255, pattern: "[^,*]*([*][^,*]*){1,5}", refusal: "A queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*" },
+  stopGraceMs: { ...noRules, max: 86400000 },
 }))();
 
 export const AckRequestRules = /*@__PURE__*/ (() => ({
@@ -302,6 +304,7 @@ export const AckRequestRules = /*@__PURE__*/ (() => ({
   ackStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
   artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
   limits: { ...noRules, maxItems: 4 },
+  resultError: { ...noRules, truncateBytes: 4096 },
 }))();
 
 export const AckBatchRequestRules = /*@__PURE__*/ (() => ({
@@ -317,6 +320,7 @@ export const FailRequestRules = /*@__PURE__*/ (() => ({
   requestId: { ...noRules, maxLength: 128 },
   retryAfterMs: { ...noRules, min: 0, max: 31622400000 },
   limits: { ...noRules, maxItems: 4 },
+  failedSteps: { ...noRules, maxItems: 10000, items: { ...noRules, required: true, maxLength: 255 } },
 }))();
 
 export const CommitRequestRules = /*@__PURE__*/ (() => ({
@@ -328,6 +332,7 @@ export const CommitRequestRules = /*@__PURE__*/ (() => ({
   workerId: { ...noRules, maxLength: 255 },
   requestId: { ...noRules, maxLength: 128 },
   limits: { ...noRules, maxItems: 4 },
+  resultError: { ...noRules, truncateBytes: 4096 },
 }))();
 
 export const ReleaseRequestRules = /*@__PURE__*/ (() => ({
@@ -348,6 +353,7 @@ export const LifecycleStreamRequestRules = /*@__PURE__*/ (() => ({
   retryId: { ...noRules, maxLength: 128 },
   cancelFetch: { ...noRules, maxLength: 128 },
   queueSetId: { ...noRules, maxLength: 64 },
+  stopGraceMs: { ...noRules, max: 86400000 },
 }))();
 
 export const BulkGetJobsRequestRules = /*@__PURE__*/ (() => ({
@@ -357,8 +363,8 @@ export const BulkGetJobsRequestRules = /*@__PURE__*/ (() => ({
 export const RetryJobRequestRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   requestId: { ...noRules, maxLength: 128 },
+  ifState: { ...noRules, maxItems: 16, items: { ...noRules, required: true, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled","waiting","rolling_back","parked"] } },
   fromStep: { ...noRules, maxLength: 255 },
-  ifState: { ...noRules, maxItems: 16, items: { ...noRules, required: true, words: ["pending","active","held","completed","retrying","dead","cancelled","scheduled"] } },
 }))();
 
 export const CancelJobRequestRules = /*@__PURE__*/ (() => ({
@@ -387,7 +393,6 @@ export const RejectJobRequestRules = /*@__PURE__*/ (() => ({
   checkpointJson: { ...noRules, maxBytes: 262144, jsonText: true },
   note: { ...noRules, maxLength: 4096 },
   holdId: { ...noRules, maxLength: 64, names: 1 },
-  fromStep: { ...noRules, maxLength: 255 },
 }))();
 
 export const MoveJobRequestRules = /*@__PURE__*/ (() => ({
@@ -865,6 +870,7 @@ export const AckBatchItemRules = /*@__PURE__*/ (() => ({
   agentStatus: { ...noRules, words: ["done","continue","hold"], ignoreCase: true },
   artifacts: { ...noRules, maxBytes: 262144, maxItems: 100 },
   limits: { ...noRules, maxItems: 4 },
+  resultError: { ...noRules, truncateBytes: 4096 },
 }))();
 
 export const HeartbeatJobUpdateRules = /*@__PURE__*/ (() => ({
@@ -928,13 +934,14 @@ export const JobOptionsRules = /*@__PURE__*/ (() => ({
 export const OutputChunkRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
   entries: { ...noRules, required: true, maxItems: 10000 },
-  position: { ...noRules, maxLength: 64 },
 }))();
 
 export const StepUpdateRules = /*@__PURE__*/ (() => ({
   jobId: { ...noRules, required: true },
-  steps: { ...noRules, maxItems: 10000 },
   cursor: { ...noRules, maxLength: 128 },
+  finish: { ...noRules, maxItems: 10000 },
+  start: { ...noRules, maxItems: 10000 },
+  park: { ...noRules, truncateBytes: 4096 },
 }))();
 
 export const BackedUpJobRules = /*@__PURE__*/ (() => ({
@@ -967,34 +974,29 @@ export const OutputEntryRules = /*@__PURE__*/ (() => ({
   holdId: { ...noRules, names: 1 },
 }))();
 
-export const StepWriteRules = /*@__PURE__*/ (() => ({
+export const StepFinishRules = /*@__PURE__*/ (() => ({
   name: { ...noRules, required: true, maxLength: 255 },
-  reserveUsd: { ...noRules, min: 0, max: 1000000 },
-  skipSignal: { ...noRules, truncateBytes: 1024 },
+  resultJson: { ...noRules, payload: true, jsonText: true },
+  error: { ...noRules, truncateBytes: 4096 },
+  retryAfterMs: { ...noRules, min: 0, max: 31622400000 },
+}))();
+
+export const StepStartRules = /*@__PURE__*/ (() => ({
+  name: { ...noRules, required: true, maxLength: 255 },
+  branch: { ...noRules, maxLength: 255 },
+  fingerprint: { ...noRules, maxLength: 64 },
   maxAttempts: { ...noRules, max: 1000 },
-  undoKey: { ...noRules, maxLength: 512 },
+  reserveUsd: { ...noRules, min: 0, max: 1000000 },
 }))();
 
 export const SuspensionRules = /*@__PURE__*/ (() => ({
-  steps: { ...noRules, required: true, maxItems: 10000, items: { ...noRules, required: true, maxLength: 255 } },
   count: { ...noRules, max: 10000 },
   limits: { ...noRules, maxItems: 4 },
 }))();
 
-export const StepOutcomeRules = /*@__PURE__*/ (() => ({
-  resultJson: { ...noRules, payload: true, jsonText: true },
-  error: { ...noRules, truncateBytes: 4096 },
-  durationMs: { ...noRules, min: 0, max: 31622400000 },
-  errorReason: { ...noRules, words: ["TIMED_OUT","TOO_LARGE","INVALID_JSON","BRANCH_ABANDONED"] },
-}))();
-
 export const StepWaitRules = /*@__PURE__*/ (() => ({
   signals: { ...noRules, maxItems: 100, items: { ...noRules, required: true, maxLength: 255 } },
-  steps: { ...noRules, maxItems: 1000, items: { ...noRules, required: true, maxLength: 255 } },
+  children: { ...noRules, maxItems: 1000, items: { ...noRules, required: true, maxLength: 255 } },
   question: { ...noRules, maxLength: 4096 },
   timeoutMs: { ...noRules, min: 0, max: 31622400000 },
-}))();
-
-export const StepCallRules = /*@__PURE__*/ (() => ({
-  fingerprint: { ...noRules, maxLength: 64 },
 }))();

@@ -587,7 +587,7 @@ export interface FetchResponse {
   time_limit_ms?: number;
   steps_cursor?: string;
   attempts_before?: number;
-  output_position?: string;
+  undoing?: Undoing;
 }
 
 export interface FetchBatchResponse {
@@ -682,9 +682,15 @@ export interface Job {
   parent_step?: string;
   suspended?: boolean;
   holds?: Hold[];
-  cancelling?: boolean;
   idempotency_key?: string;
   callback_of?: JobBatch;
+  result_error?: string;
+  ending?: string;
+  undo_count?: number;
+  undone_count?: number;
+  point_of_no_return?: string;
+  undoing?: Undoing;
+  retried_as?: string;
 }
 
 export interface BulkGetJobsResponse {
@@ -696,6 +702,7 @@ export interface RetryJobResponse {
   status: string;
   hold_reason?: string;
   resolved_job_id?: string;
+  new_job_id?: string;
 }
 
 export interface CancelJobResponse {
@@ -1143,11 +1150,9 @@ export interface WriteStepsResponse {
 export interface ListStepsResponse {
   steps: StepRecord[];
   cursor?: string;
-  version?: number;
   has_more?: boolean;
   restarted?: boolean;
   unread_signals?: UnreadSignal[];
-  generations?: Record<string, number>;
   log_index?: number;
 }
 
@@ -1431,6 +1436,14 @@ export interface Flow {
   sequence?: Sequence;
 }
 
+export interface Undoing {
+  job_id: string;
+  name: string;
+  key: string;
+  completed: boolean;
+  result?: unknown;
+}
+
 export interface FetchBatchJob {
   job_id: string;
   queue: string;
@@ -1450,7 +1463,7 @@ export interface FetchBatchJob {
   time_limit_ms?: number;
   steps_cursor?: string;
   attempts_before?: number;
-  output_position?: string;
+  undoing?: Undoing;
 }
 
 export interface HeartbeatJobResponse {
@@ -1459,6 +1472,7 @@ export interface HeartbeatJobResponse {
   budget_exceeded?: boolean;
   lease_expires_at?: string;
   steps_cursor?: string;
+  stop?: string;
 }
 
 export interface JobError {
@@ -1749,18 +1763,13 @@ export interface Group {
 }
 
 export interface StepUpdateResult {
+  action?: string;
   error?: FrameError;
-  state?: string;
   steps?: StepRecord[];
   cursor?: string;
-  version?: number;
   has_more?: boolean;
-  attempts_left?: number;
+  run?: string[];
   retry_after_ms?: number;
-  action?: string;
-  cancelling?: boolean;
-  linger_ms?: number;
-  stop_reason?: string;
 }
 
 export interface StepRecord {
@@ -1769,20 +1778,19 @@ export interface StepRecord {
   state: string;
   result?: unknown;
   error?: string;
-  error_reason?: string;
-  after_version?: number;
+  reason?: string;
+  branch?: string;
   created_version?: number;
   finished_version?: number;
   started_at?: string;
   finished_at?: string;
-  attempt?: number;
+  key?: string;
   signals?: string[];
-  steps?: string[];
+  children?: string[];
   question?: string;
   deadline?: string;
-  trigger?: string;
-  trigger_name?: string;
-  approved?: boolean;
+  signal?: string;
+  child?: string;
   actor?: string;
   note?: string;
   child_job_id?: string;
@@ -1791,21 +1799,13 @@ export interface StepRecord {
   reserved_usd?: number;
   cost_estimated?: boolean;
   hold_id?: string;
-  handled_version?: number;
-  received_version?: number;
   fingerprint?: string;
   failures?: number;
   max_attempts?: number;
-  inserted?: boolean;
-  skipped_signals?: number;
-  uncancellable?: boolean;
-  child_undo_unfinished?: boolean;
-  undo_key?: string;
-  undo_version?: number;
-  blocks_rollback?: boolean;
-  child_checked_version?: number;
-  child_has_undos?: boolean;
-  child_undone?: boolean;
+  runs?: number;
+  concurrency?: number;
+  irreversible?: boolean;
+  undos?: StepUndo[];
 }
 
 export interface UnreadSignal {
@@ -1818,7 +1818,7 @@ export interface PreviewedStep {
   name: string;
   kind: string;
   state: string;
-  new_key?: boolean;
+  undone?: boolean;
 }
 
 export interface UndeletedJob {
@@ -1933,6 +1933,13 @@ export interface UsageReport {
   model?: string;
   provider?: string;
   cost_usd?: number;
+}
+
+export interface StepUndo {
+  step: string;
+  queue: string;
+  state: string;
+  job_id?: string;
 }
 
 export interface Attention {

@@ -15,8 +15,8 @@ import { create } from "@bufbuild/protobuf";
 import { type CallOptions, type ChangeOptions, callOptionNames, changeOptionNames } from "../core/calls.js";
 import { checkOptions } from "../core/option-names.js";
 import { type JobRef, jobRefText } from "../gen/job-ref.js";
-import type { CancelStatus, Priority, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, ServerInfo, EventPage, JobToken, QueueGroups, Demand, PreviewRetryResult, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions } from "../gen/types.gen.js";
-import { decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeServerInfo, decodeEventPage, decodeJobToken, decodeQueueGroups, decodeDemand, decodePreviewRetryResult } from "../gen/converters.gen.js";
+import type { CancelStatus, Priority, Explanation, QueueInfo, WaitingSteps, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, WorkerInfo, ServerInfo, RetryJobResult, EventPage, JobToken, QueueGroups, Demand, PreviewRetryResult, ListWaitingStepsOptions, PauseQueueOptions, ClearQueueOptions, SetThrottleOptions, PauseQueuesOptions, ClearQueuesOptions, DestroyQueuesOptions, RetryJobOptions, CancelJobOptions, HoldJobOptions, ApproveJobOptions, RejectJobOptions, DeleteJobOptions, ListEventsOptions, CreateJobTokenOptions, SetGroupWeightOptions, ListGroupsOptions, DemandOptions, PreviewRetryOptions, SetRetentionOptions } from "../gen/types.gen.js";
+import { decodeExplanation, decodeQueueInfo, decodeWaitingSteps, decodeClearResult, decodeQueueTotals, decodeResumeQueuesResult, decodeClearQueuesResult, decodeClusterStatus, decodeWorkerInfo, decodeServerInfo, decodeRetryJobResult, decodeEventPage, decodeJobToken, decodeQueueGroups, decodeDemand, decodePreviewRetryResult } from "../gen/converters.gen.js";
 import { Agents, Limits, Webhooks } from "../gen/calls.gen.js";
 import { WorkCalls } from "./work-calls.js";
 
@@ -391,57 +391,50 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back,
-   * and a scheduled or retrying job skips its delay. Use `ifState` to say which state you expect. The request
-   * fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with
-   * `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that finished while it
-   * was waiting for approval, is held again. Steps that called child jobs resume the same children. You can
-   * retry a finished child job that is not detached only if it is dead or cancelled. Its parent must still be
-   * waiting for it, or be suspended without having acted on its failure. Otherwise the request fails with
-   * `WRONG_STATE`, unless the retry only continues to undo the child's steps. You cannot retry such a child at
-   * all while its parent has a hold other than a question. If the job has steps, `previewRetry` tells you which
-   * of them will run again.
+   * Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
+   * attempts back, and a scheduled or retrying job skips its delay. Use `ifState` to say which state you expect.
+   * The request fails with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if
+   * another job now holds the unique key. A job that was rejected is held again.
+   *
+   * A workflow continues with the same keys and children, and only the steps whose failures ended it run again.
+   * If it has completed or has run an undo, you can only retry it with `asNew`. A finished child or undo job
+   * continues when you retry its parent.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
-   *
-   * @returns Why the job is held after the retry. The job runs only when that hold has ended, for example
-   * through `approve`. The field is empty if the job is not held.
    */
-  async retry(jobId: JobRef, options: RetryJobOptions = {}): Promise<string> {
-    checkOptions("retry", options, { ...changeOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true, ifState: true });
+  async retry(jobId: JobRef, options: RetryJobOptions = {}): Promise<RetryJobResult> {
+    checkOptions("retry", options, { ...changeOptionNames, ifState: true, asNew: true, fromStep: true, skipUndo: true });
     const request = {
       jobId: jobRefText(jobId),
+      ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
+      asNew: options.asNew === undefined ? undefined : convert.checkedType("asNew", options.asNew, "boolean"),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", convert.notEmpty("fromStep", options.fromStep), "string"),
-      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
-      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
-      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
-      ifState: options.ifState === undefined ? undefined : convert.notEmpty("ifState", convert.checkedList("ifState", options.ifState)).map((item) => convert.checkedWord("ifState", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"])),
+      skipUndo: options.skipUndo === undefined ? undefined : convert.checkedType("skipUndo", options.skipUndo, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).retryJob({ ...request, requestId }, call));
-    return response.holdReason;
+    return decodeRetryJobResult(response);
   }
 
   /**
-   * Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
-   * step's question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is
-   * running, its worker finds out with the next heartbeat at the latest. If the job has recorded steps, its
-   * handler first gets the chance to undo their work, for example to refund a charge. The job stays unfinished
-   * until then, unless you set `force`. Without `force`, running step functions are not interrupted. A job with
-   * recorded steps can be cancelled whatever is holding it, provided that you do not set `force`. Its handler
-   * can undo the steps only after the hold has ended.
+   * Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held for
+   * review has to be rejected instead, unless it is a workflow.
+   *
+   * A workflow starts no more steps. When its running functions and its children have ended, it runs its undos.
+   * The request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of no return.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    *
    * @returns `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job
    * without steps, `cancelling` means that the job is already cancelled and its worker has yet to find out.
-   * Without `force`, a job with steps stays unfinished while its handler undoes the work of those steps.
+   * Without `force`, a job with steps stays unfinished until it has rolled back.
    */
   async cancel(jobId: JobRef, options: CancelJobOptions = {}): Promise<CancelStatus> {
-    checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true });
+    checkOptions("cancel", options, { ...changeOptionNames, note: true, force: true, undoAnyway: true });
     const request = {
       jobId: jobRefText(jobId),
       note: options.note === undefined ? undefined : convert.checkedType("note", options.note, "string"),
       force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
+      undoAnyway: options.undoAnyway === undefined ? undefined : convert.checkedType("undoAnyway", options.undoAnyway, "boolean"),
     };
     const response = await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).cancelJob({ ...request, requestId }, call));
     return response.status as CancelStatus;
@@ -549,10 +542,11 @@ export class ClientBase extends WorkCalls {
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    */
-  async delete(jobId: JobRef, options: ChangeOptions = {}): Promise<void> {
-    checkOptions("delete", options, { ...changeOptionNames });
+  async delete(jobId: JobRef, options: DeleteJobOptions = {}): Promise<void> {
+    checkOptions("delete", options, { ...changeOptionNames, force: true });
     const request = {
       jobId: jobRefText(jobId),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
     await this.caller.change(options, (call, requestId) => this.caller.stub(jobPb.JobService).deleteJob({ ...request, requestId }, call));
   }
@@ -565,7 +559,7 @@ export class ClientBase extends WorkCalls {
       limit: options.limit === undefined ? undefined : convert.checkedLimit("limit", options.limit, 1000),
       queues: options.queues === undefined ? undefined : convert.checkedList("queues", options.queues).map((item) => convert.checkedType("queues", item, "string")),
       jobIds: options.jobIds === undefined ? undefined : convert.checkedList("jobIds", options.jobIds).map((item) => convert.checkedType("jobIds", item, "string")),
-      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap"])),
+      types: options.types === undefined ? undefined : convert.checkedList("types", options.types).map((item) => convert.checkedWord("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap"])),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(eventPb.EventService).listEvents(request, call));
     return decodeEventPage(response);
@@ -682,18 +676,15 @@ export class ClientBase extends WorkCalls {
   /**
    * Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
    * changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
-   * For a job that has not finished, the response is empty.
    *
    * @param jobId The ID of the job. You can also identify the job by its key.
    */
   async previewRetry(jobId: JobRef, options: PreviewRetryOptions = {}): Promise<PreviewRetryResult> {
-    checkOptions("previewRetry", options, { ...callOptionNames, fromStep: true, fromStart: true, keepSteps: true, force: true });
+    checkOptions("previewRetry", options, { ...callOptionNames, asNew: true, fromStep: true });
     const request = {
       jobId: jobRefText(jobId),
+      asNew: options.asNew === undefined ? undefined : convert.checkedType("asNew", options.asNew, "boolean"),
       fromStep: options.fromStep === undefined ? undefined : convert.checkedType("fromStep", options.fromStep, "string"),
-      fromStart: options.fromStart === undefined ? undefined : convert.checkedType("fromStart", options.fromStart, "boolean"),
-      keepSteps: options.keepSteps === undefined ? undefined : convert.checkedType("keepSteps", options.keepSteps, "boolean"),
-      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(stepPb.StepService).previewRetry(request, call));
     return decodePreviewRetryResult(response);

@@ -27,7 +27,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, JobBatch, BatchCounts, JobInfo, JobError, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, Undoing, JobBatch, BatchCounts, JobInfo, JobError, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -526,11 +526,18 @@ export function decodeServerInfo(message: workerPb.GetServerInfoResponse): Serve
   };
 }
 
+export function decodeRetryJobResult(message: jobPb.RetryJobResponse): RetryJobResult {
+  return {
+    holdReason: message.holdReason,
+    newJobId: message.newJobId,
+  };
+}
+
 export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searchPb.SearchFilterSchema> & { $typeName?: undefined } {
   checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, idempotencyKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, suspended: true, waitingStep: true, waitingFor: true, waitingSinceAfter: true, waitingSinceBefore: true });
   return {
     queue: value.queue === undefined ? undefined : convert.checkedType("queue", convert.notEmpty("queue", value.queue), "string"),
-    state: value.state === undefined ? undefined : convert.notEmpty("state", convert.checkedList("state", value.state)).map((item) => convert.checkedWord("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"])),
+    state: value.state === undefined ? undefined : convert.notEmpty("state", convert.checkedList("state", value.state)).map((item) => convert.checkedWord("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
     priority: value.priority === undefined ? undefined : convert.checkedWord("priority", convert.notEmpty("priority", value.priority), ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
     tags: value.tags === undefined ? undefined : convert.mapValues(convert.notEmpty("tags", convert.checkedObject("tags", value.tags)), (item) => convert.checkedType("tags", item, "string")),
     payloadContains: value.payloadContains === undefined ? undefined : convert.checkedType("payloadContains", convert.notEmpty("payloadContains", value.payloadContains), "string"),
@@ -1143,7 +1150,7 @@ export function decodePreviewedStep(message: stepPb.PreviewedStep): PreviewedSte
     name: message.name,
     kind: convert.enumWord(stepPb.StepKindSchema, message.kind) as StepKind,
     state: convert.enumWord(stepPb.StepStateSchema, message.state) as StepState,
-    newKey: message.newKey,
+    undone: message.undone,
   };
 }
 
@@ -1206,6 +1213,17 @@ export function decodeArtifact(message: workerPb.JobArtifact): Artifact {
   return {
     name: message.name,
     url: message.url,
+  };
+}
+
+export function decodeUndoing(message: workerPb.Undoing): Undoing {
+  return {
+    jobId: message.jobId,
+    name: message.name,
+    key: message.key,
+    completed: message.completed,
+    result: convert.parseJson(message.resultJson) as unknown,
+    resultJson: message.resultJson,
   };
 }
 
@@ -1283,9 +1301,15 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     parentStep: message.parentStep,
     suspended: message.suspended,
     holds: message.holds.map((item) => decodeHoldInfo(item)),
-    cancelling: message.cancelling,
     idempotencyKey: message.idempotencyKey,
     callbackOf: message.callbackOf === undefined ? undefined : decodeJobBatch(message.callbackOf),
+    resultError: message.resultError,
+    ending: convert.enumWord(jobPb.JobStateSchema, message.ending) as JobState,
+    undoCount: message.undoCount,
+    undoneCount: message.undoneCount,
+    pointOfNoReturn: message.pointOfNoReturn,
+    undoing: message.undoing === undefined ? undefined : decodeUndoing(message.undoing),
+    retriedAs: message.retriedAs,
   };
 }
 

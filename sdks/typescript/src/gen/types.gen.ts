@@ -12,7 +12,7 @@ export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
 
 /** The state of a job. */
-export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled";
+export type JobState = "pending" | "active" | "held" | "completed" | "retrying" | "dead" | "cancelled" | "scheduled" | "waiting" | "rolling_back" | "parked";
 
 /**
  * What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
@@ -36,7 +36,7 @@ export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
 export type CatchUp = "last" | "none" | "all";
 
 /** What a step does. */
-export type StepKind = "run" | "wait" | "call" | "question" | "rollback";
+export type StepKind = "run" | "wait" | "call" | "question" | "sleep" | "start" | "group" | "patch";
 
 /** The state of a step. */
 export type StepState = "open" | "completed" | "failed" | "cancelled";
@@ -53,12 +53,12 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
  * The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for
  * example `queue_paused`.
  */
-export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted";
+export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted" | "rolling_back" | "parked";
 
 /**
  * `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
  * `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a
- * job with steps stays unfinished while its handler undoes the work of those steps.
+ * job with steps stays unfinished until it has rolled back.
  */
 export type CancelStatus = "cancelled" | "cancelling";
 
@@ -1076,6 +1076,17 @@ export interface ServerInfo {
    * server does not list a feature, it ignores that feature's options.
    */
   features: string[];
+}
+
+/** The result of `retry`. */
+export interface RetryJobResult {
+  /**
+   * Why the job is held after the retry. The job runs only when that hold has ended, for example through
+   * `approve`. The field is empty if the job is not held.
+   */
+  holdReason: string;
+  /** The ID of the new job, if you set `as_new`. */
+  newJobId: string;
 }
 
 /**
@@ -2288,13 +2299,8 @@ export interface PreviewedStep {
   kind: StepKind;
   /** The step's state before the retry. */
   state: StepState;
-  /**
-   * True if the step's function gets a new idempotency key, so that other services perform its action a second
-   * time. The retry gives a new key to a completed function that runs again. It can also give one to a failed or
-   * cancelled function, if the handler went on to further steps afterwards. For a step that started a child job,
-   * this field is true if the retry starts a new child, and false if the same child resumes.
-   */
-  newKey: boolean;
+  /** True if the step's undo has completed. */
+  undone: boolean;
 }
 
 /** A webhook with its settings and delivery statistics. */
@@ -2417,6 +2423,22 @@ export interface Artifact {
    * downloads it.
    */
   url: string;
+}
+
+/** The step that an undo job reverses. */
+export interface Undoing<Result = unknown> {
+  /** The ID of the job that is rolling back. */
+  jobId: string;
+  /** The step's full name. */
+  name: string;
+  /** The idempotency key with which the step's function ran. */
+  key: string;
+  /** False if the step failed or was interrupted, in which case its action may or may not have happened. */
+  completed: boolean;
+  /** The step's result, if it completed. */
+  result: Result | undefined;
+  /** The JSON text of `result`, which keeps every digit of large integers. It is empty if there is no value. */
+  resultJson: string;
 }
 
 /** The batch that contains a job, or that enqueued it as a callback. */
@@ -2565,12 +2587,27 @@ export interface JobInfo<Result = unknown> {
    * need a reviewer's approval, so that they apply again if you retry the job.
    */
   holds: HoldInfo[];
-  /** True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps. */
-  cancelling: boolean;
   /** The job's idempotency key, if it has one. */
   idempotencyKey: string;
   /** If the job is a batch's callback, that batch and its job counts. */
   callbackOf: JobBatch | undefined;
+  /** Why the result of this completed job could not be stored, if it has none for that reason. */
+  resultError: string;
+  /**
+   * The state that a workflow will have once its functions, children and undos have ended. It is set only from
+   * the moment that the workflow has begun to end.
+   */
+  ending: JobState;
+  /** How many undos the workflow has, including those that its completed children have handed over. */
+  undoCount: number;
+  /** How many of those undos have completed or were skipped. */
+  undoneCount: number;
+  /** The name of the irreversible step, in this job or a descendant, that keeps the workflow from rolling back. */
+  pointOfNoReturn: string;
+  /** The step that this job reverses, if it is an undo job. */
+  undoing: Undoing | undefined;
+  /** The ID of the job that a retry with `as_new` has enqueued in place of this one. */
+  retriedAs: string;
 }
 
 /** The error from one failed attempt. */
@@ -2718,44 +2755,28 @@ export interface DestroyQueuesOptions extends ChangeOptions {
 /** The options of `client.retry`. */
 export interface RetryJobOptions extends ChangeOptions {
   /**
-   * Runs a finished job again from this step, by removing the step's record and the records of all steps that
-   * followed it. The removed steps get new idempotency keys by the same rule as with `fromStart`. You need
-   * `force` if a removed step may have undone a step that is kept, for example if the retry removes a refund and
-   * keeps the charge. By default, a job continues after its completed steps. Such a plain retry fails with
-   * `WRONG_STATE` if a job with steps has completed or has finished rolling back. It can also fail if the
-   * handler ran further steps after a failure or cancellation, because those steps may have undone earlier work.
-   */
-  fromStep?: string;
-  /**
-   * Runs a finished job again from the beginning, by removing all of its steps. A step whose function has
-   * completed gets a new idempotency key, so other services perform its action again. A step whose function
-   * failed or was cancelled gets a new key if the handler went on to further steps afterwards.
-   */
-  fromStart?: boolean;
-  /**
-   * Keeps the records of all steps that you do not name. With `fromStep`, only that step runs again, and later
-   * steps do not. If the named step started a child job and has not completed, the same child resumes and no new
-   * child starts. Without `fromStep`, the job continues after its recorded steps. It does so even if it has
-   * completed, or if its handler ran further steps after a failure or cancellation. You need the permission
-   * `jobs:approve`, because the steps that are kept may rely on a result that the retry changes.
-   */
-  keepSteps?: boolean;
-  /**
-   * Lets the retry go ahead although some of the job's work may not have been undone. With `fromStart` or
-   * `fromStep`, that work is repeated. For example, a card whose refund failed can be charged again. Without
-   * `fromStart` or `fromStep`, `force` continues a rollback that has stopped because child jobs did not undo
-   * their steps. The steps that started those children are not undone either. Set `force` only if nothing is
-   * left to undo, or if you have undone it in another way. If you combine `force` with `fromStep`, you must also
-   * be sure that none of the steps that the retry keeps was undone. You need the permission `jobs:approve`.
-   */
-  force?: boolean;
-  /**
    * Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
    * `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
    * `active`, a running job is taken from its worker, and can start again before its handler has stopped. The
    * list can have at most 16 items.
    */
   ifState?: readonly JobState[];
+  /**
+   * Enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act
+   * again. The old job then points to the new one, and cannot be retried any more. You need the permission
+   * `jobs:approve`.
+   */
+  asNew?: boolean;
+  /**
+   * Gives the new job the results, undos and points of no return of the steps before this one. It requires
+   * `asNew`, must name a step outside of groups, and is rejected if one of those earlier steps was undone.
+   */
+  fromStep?: string;
+  /**
+   * Gives up the undo that has parked the job, and continues the rollback. You need the permission
+   * `jobs:approve`.
+   */
+  skipUndo?: boolean;
 }
 
 /** The options of `client.cancel`. */
@@ -2765,11 +2786,10 @@ export interface CancelJobOptions extends ChangeOptions {
    * appear as the reason in the job's event. The maximum length is 4,096 characters.
    */
   note?: string;
-  /**
-   * Immediately stops a job that has steps, along with its children. By default its handler receives the
-   * cancellation first, so that it can undo its steps.
-   */
+  /** Stops a workflow and its children immediately, and leaves their work in place. No undo runs. */
   force?: boolean;
+  /** Rolls a workflow back although it has passed a point of no return. You need the permission `jobs:approve`. */
+  undoAnyway?: boolean;
 }
 
 /** The options of `client.hold`. */
@@ -2808,6 +2828,12 @@ export interface RejectJobOptions extends ChangeOptions {
    * job's `holds`.
    */
   holdId?: string;
+}
+
+/** The options of `client.delete`. */
+export interface DeleteJobOptions extends ChangeOptions {
+  /** Deletes an unfinished workflow although it has undos, which then never run. */
+  force?: boolean;
 }
 
 /** The options of `client.events`. */
@@ -2884,14 +2910,10 @@ export interface DemandOptions extends CallOptions {
 
 /** The options of `client.previewRetry`. */
 export interface PreviewRetryOptions extends CallOptions {
-  /** Previews a retry from this step. */
+  /** Previews a retry as a new job. */
+  asNew?: boolean;
+  /** Previews a new job that starts at this step. It requires `asNew`. */
   fromStep?: string;
-  /** Previews a retry from the beginning. */
-  fromStart?: boolean;
-  /** Previews a retry that keeps the results of all steps except the one in `fromStep`. */
-  keepSteps?: boolean;
-  /** Previews a retry that goes ahead although some of the job's work may not have been undone. */
-  force?: boolean;
 }
 
 /** The options of `client.setRetention`. */

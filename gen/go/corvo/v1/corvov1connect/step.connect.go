@@ -51,21 +51,18 @@ const (
 
 // StepServiceClient is a client for the corvo.v1.StepService service.
 type StepServiceClient interface {
-	// Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-	// Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-	// because writing a step that is already recorded changes nothing.
+	// Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+	// for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
 	WriteSteps(context.Context, *connect.Request[v1.WriteStepsRequest]) (*connect.Response[v1.WriteStepsResponse], error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(context.Context, *connect.Request[v1.ListStepsRequest]) (*connect.Response[v1.ListStepsResponse], error)
 	// Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-	// has not finished, the response is empty.
+	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
 	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
-	// Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-	// several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-	// gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-	// signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-	// `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+	// Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+	// step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+	// with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
@@ -154,21 +151,18 @@ func (c *stepServiceClient) DeleteSignals(ctx context.Context, req *connect.Requ
 
 // StepServiceHandler is an implementation of the corvo.v1.StepService service.
 type StepServiceHandler interface {
-	// Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-	// Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-	// because writing a step that is already recorded changes nothing.
+	// Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+	// for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
 	WriteSteps(context.Context, *connect.Request[v1.WriteStepsRequest]) (*connect.Response[v1.WriteStepsResponse], error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(context.Context, *connect.Request[v1.ListStepsRequest]) (*connect.Response[v1.ListStepsResponse], error)
 	// Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-	// has not finished, the response is empty.
+	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
 	PreviewRetry(context.Context, *connect.Request[v1.PreviewRetryRequest]) (*connect.Response[v1.PreviewRetryResponse], error)
-	// Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-	// several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-	// gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-	// signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-	// `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+	// Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+	// step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+	// with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *connect.Request[v1.SignalJobRequest]) (*connect.Response[v1.SignalJobResponse], error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.

@@ -49,22 +49,20 @@ type JobServiceClient interface {
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(ctx context.Context, in *BulkGetJobsRequest, opts ...grpc.CallOption) (*BulkGetJobsResponse, error)
-	// Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-	// scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
-	// `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
-	// if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
-	// approval, is held again. Steps that called child jobs resume the same children. You can retry a finished child job
-	// that is not detached only if it is dead or cancelled. Its parent must still be waiting for it, or be suspended
-	// without having acted on its failure. Otherwise the request fails with `WRONG_STATE`, unless the retry only
-	// continues to undo the child's steps. You cannot retry such a child at all while its parent has a hold other than a
-	// question. If the job has steps, `PreviewRetry` tells you which of them will run again.
+	// Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
+	// and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails
+	// with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if another job now holds the
+	// unique key. A job that was rejected is held again.
+	//
+	// A workflow continues with the same keys and children, and only the steps whose failures ended it run again. If it
+	// has completed or has run an undo, you can only retry it with `as_new`. A finished child or undo job continues when
+	// you retry its parent.
 	RetryJob(ctx context.Context, in *RetryJobRequest, opts ...grpc.CallOption) (*RetryJobResponse, error)
-	// Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a step's
-	// question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is running, its worker
-	// finds out with the next heartbeat at the latest. If the job has recorded steps, its handler first gets the chance
-	// to undo their work, for example to refund a charge. The job stays unfinished until then, unless you set `force`.
-	// Without `force`, running step functions are not interrupted. A job with recorded steps can be cancelled whatever is
-	// holding it, provided that you do not set `force`. Its handler can undo the steps only after the hold has ended.
+	// Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held for review
+	// has to be rejected instead, unless it is a workflow.
+	//
+	// A workflow starts no more steps. When its running functions and its children have ended, it runs its undos. The
+	// request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of no return.
 	CancelJob(ctx context.Context, in *CancelJobRequest, opts ...grpc.CallOption) (*CancelJobResponse, error)
 	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job is already
 	// held for review, for example by another operator or an approval policy. You can still hold a job that is held only
@@ -219,22 +217,20 @@ type JobServiceServer interface {
 	// Returns several jobs by ID, in the order of the request. Unknown IDs are skipped. If the jobs total more than 16
 	// MiB, the request fails with `TOO_LARGE`.
 	BulkGetJobs(context.Context, *BulkGetJobsRequest) (*BulkGetJobsResponse, error)
-	// Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-	// scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
-	// `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
-	// if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
-	// approval, is held again. Steps that called child jobs resume the same children. You can retry a finished child job
-	// that is not detached only if it is dead or cancelled. Its parent must still be waiting for it, or be suspended
-	// without having acted on its failure. Otherwise the request fails with `WRONG_STATE`, unless the retry only
-	// continues to undo the child's steps. You cannot retry such a child at all while its parent has a hold other than a
-	// question. If the job has steps, `PreviewRetry` tells you which of them will run again.
+	// Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
+	// and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails
+	// with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if another job now holds the
+	// unique key. A job that was rejected is held again.
+	//
+	// A workflow continues with the same keys and children, and only the steps whose failures ended it run again. If it
+	// has completed or has run an undo, you can only retry it with `as_new`. A finished child or undo job continues when
+	// you retry its parent.
 	RetryJob(context.Context, *RetryJobRequest) (*RetryJobResponse, error)
-	// Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a step's
-	// question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is running, its worker
-	// finds out with the next heartbeat at the latest. If the job has recorded steps, its handler first gets the chance
-	// to undo their work, for example to refund a charge. The job stays unfinished until then, unless you set `force`.
-	// Without `force`, running step functions are not interrupted. A job with recorded steps can be cancelled whatever is
-	// holding it, provided that you do not set `force`. Its handler can undo the steps only after the hold has ended.
+	// Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held for review
+	// has to be rejected instead, unless it is a workflow.
+	//
+	// A workflow starts no more steps. When its running functions and its children have ended, it runs its undos. The
+	// request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of no return.
 	CancelJob(context.Context, *CancelJobRequest) (*CancelJobResponse, error)
 	// Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job is already
 	// held for review, for example by another operator or an approval policy. You can still hold a job that is held only

@@ -34,24 +34,21 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-// a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+// Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+// is unique within its job, so a handler that runs again can skip the work that it has done.
 type StepServiceClient interface {
-	// Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-	// Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-	// because writing a step that is already recorded changes nothing.
+	// Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+	// for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
 	WriteSteps(ctx context.Context, in *WriteStepsRequest, opts ...grpc.CallOption) (*WriteStepsResponse, error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(ctx context.Context, in *ListStepsRequest, opts ...grpc.CallOption) (*ListStepsResponse, error)
 	// Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-	// has not finished, the response is empty.
+	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
 	PreviewRetry(ctx context.Context, in *PreviewRetryRequest, opts ...grpc.CallOption) (*PreviewRetryResponse, error)
-	// Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-	// several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-	// gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-	// signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-	// `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+	// Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+	// step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+	// with `QUOTA_EXCEEDED`.
 	SignalJob(ctx context.Context, in *SignalJobRequest, opts ...grpc.CallOption) (*SignalJobResponse, error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.
@@ -120,24 +117,21 @@ func (c *stepServiceClient) DeleteSignals(ctx context.Context, in *DeleteSignals
 // All implementations must embed UnimplementedStepServiceServer
 // for forward compatibility.
 //
-// Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
-// a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+// Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+// is unique within its job, so a handler that runs again can skip the work that it has done.
 type StepServiceServer interface {
-	// Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-	// Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-	// because writing a step that is already recorded changes nothing.
+	// Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+	// for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
 	WriteSteps(context.Context, *WriteStepsRequest) (*WriteStepsResponse, error)
 	// Returns a job's steps and its unread signals. They remain available after the job has finished.
 	ListSteps(context.Context, *ListStepsRequest) (*ListStepsResponse, error)
 	// Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-	// has not finished, the response is empty.
+	// nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
 	PreviewRetry(context.Context, *PreviewRetryRequest) (*PreviewRetryResponse, error)
-	// Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-	// several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-	// gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-	// signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-	// `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+	// Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+	// step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+	// signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+	// with `QUOTA_EXCEEDED`.
 	SignalJob(context.Context, *SignalJobRequest) (*SignalJobResponse, error)
 	// Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's record.
 	// The request succeeds even if there are no such signals, and fails with `WRONG_STATE` if the job has finished.

@@ -15,14 +15,13 @@ export class RetryJobRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
-  fromStepStart = 0;
-  fromStepEnd = 0;
-  fromStart = false;
-  keepSteps = false;
-  force = false;
   ifStateCount = 0;
   ifStateStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   ifStateEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  asNew = false;
+  fromStepStart = 0;
+  fromStepEnd = 0;
+  skipUndo = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -34,12 +33,11 @@ export class RetryJobRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.ifStateCount = 0;
+    this.asNew = false;
     this.fromStepStart = 0;
     this.fromStepEnd = 0;
-    this.fromStart = false;
-    this.keepSteps = false;
-    this.force = false;
-    this.ifStateCount = 0;
+    this.skipUndo = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -123,11 +121,11 @@ export class RetryJobRequestReader extends Reader {
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.fromStart = b !== 0;
+            this.asNew = b !== 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.fromStart = this.lo !== 0 || this.hi !== 0;
+            this.asNew = this.lo !== 0 || this.hi !== 0;
             pos = this.pos;
           }
           break;
@@ -139,27 +137,11 @@ export class RetryJobRequestReader extends Reader {
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.keepSteps = b !== 0;
+            this.skipUndo = b !== 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.keepSteps = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 124: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.force = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.force = this.lo !== 0 || this.hi !== 0;
+            this.skipUndo = this.lo !== 0 || this.hi !== 0;
             pos = this.pos;
           }
           break;
@@ -216,11 +198,10 @@ export const RetryJobRequestTag = {
   jobId: 10,
   requestId: 882,
   validateOnly: 1520,
-  fromStep: 962,
-  fromStart: 968,
-  keepSteps: 976,
-  force: 992,
   ifState: 1002,
+  asNew: 968,
+  fromStep: 962,
+  skipUndo: 976,
 } as const;
 
 /** What `encodeRetryJobRequest` writes. What is absent or zero is not written. */
@@ -228,11 +209,10 @@ export interface RetryJobRequestInit {
   jobId?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
-  fromStep?: string | Uint8Array;
-  fromStart?: boolean;
-  keepSteps?: boolean;
-  force?: boolean;
   ifState?: readonly (string | Uint8Array)[];
+  asNew?: boolean;
+  fromStep?: string | Uint8Array;
+  skipUndo?: boolean;
 }
 
 /** Writes the fields of corvo.v1.RetryJobRequest, without a length before them. */
@@ -240,9 +220,8 @@ export function encodeRetryJobRequest(w: Writer, init: RetryJobRequestInit): voi
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.fromStep !== undefined && init.fromStep.length > 0) putStringOrBytes(w, 962, init.fromStep);
-  if (init.fromStart !== undefined && init.fromStart) putBool(w, 968, init.fromStart);
-  if (init.keepSteps !== undefined && init.keepSteps) putBool(w, 976, init.keepSteps);
-  if (init.force !== undefined && init.force) putBool(w, 992, init.force);
+  if (init.asNew !== undefined && init.asNew) putBool(w, 968, init.asNew);
+  if (init.skipUndo !== undefined && init.skipUndo) putBool(w, 976, init.skipUndo);
   if (init.ifState !== undefined) for (const one of init.ifState) putStringOrBytes(w, 1002, one);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
@@ -255,6 +234,8 @@ export class RetryJobResponseReader extends Reader {
   holdReasonEnd = 0;
   resolvedJobIdStart = 0;
   resolvedJobIdEnd = 0;
+  newJobIdStart = 0;
+  newJobIdEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -267,6 +248,8 @@ export class RetryJobResponseReader extends Reader {
     this.holdReasonEnd = 0;
     this.resolvedJobIdStart = 0;
     this.resolvedJobIdEnd = 0;
+    this.newJobIdStart = 0;
+    this.newJobIdEnd = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -319,6 +302,24 @@ export class RetryJobResponseReader extends Reader {
           this.holdReasonEnd = pos += n;
           break;
         }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.newJobIdEnd !== 0) this.hasUnknown = true;
+          this.newJobIdStart = pos;
+          this.newJobIdEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -356,6 +357,7 @@ export const RetryJobResponseTag = {
   status: 10,
   holdReason: 18,
   resolvedJobId: 1546,
+  newJobId: 26,
 } as const;
 
 /** What `encodeRetryJobResponse` writes. What is absent or zero is not written. */
@@ -363,12 +365,14 @@ export interface RetryJobResponseInit {
   status?: string | Uint8Array;
   holdReason?: string | Uint8Array;
   resolvedJobId?: string | Uint8Array;
+  newJobId?: string | Uint8Array;
 }
 
 /** Writes the fields of corvo.v1.RetryJobResponse, without a length before them. */
 export function encodeRetryJobResponse(w: Writer, init: RetryJobResponseInit): void {
   if (init.status !== undefined && init.status.length > 0) putStringOrBytes(w, 10, init.status);
   if (init.holdReason !== undefined && init.holdReason.length > 0) putStringOrBytes(w, 18, init.holdReason);
+  if (init.newJobId !== undefined && init.newJobId.length > 0) putStringOrBytes(w, 26, init.newJobId);
   if (init.resolvedJobId !== undefined && init.resolvedJobId.length > 0) putStringOrBytes(w, 1546, init.resolvedJobId);
 }
 
@@ -382,6 +386,7 @@ export class CancelJobRequestReader extends Reader {
   noteStart = 0;
   noteEnd = 0;
   force = false;
+  undoAnyway = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -396,6 +401,7 @@ export class CancelJobRequestReader extends Reader {
     this.noteStart = 0;
     this.noteEnd = 0;
     this.force = false;
+    this.undoAnyway = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -488,6 +494,22 @@ export class CancelJobRequestReader extends Reader {
           }
           break;
         }
+        case 160: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.undoAnyway = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.undoAnyway = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -520,6 +542,7 @@ export const CancelJobRequestTag = {
   validateOnly: 1520,
   note: 986,
   force: 1272,
+  undoAnyway: 1280,
 } as const;
 
 /** What `encodeCancelJobRequest` writes. What is absent or zero is not written. */
@@ -529,6 +552,7 @@ export interface CancelJobRequestInit {
   validateOnly?: boolean;
   note?: string | Uint8Array;
   force?: boolean;
+  undoAnyway?: boolean;
 }
 
 /** Writes the fields of corvo.v1.CancelJobRequest, without a length before them. */
@@ -537,6 +561,7 @@ export function encodeCancelJobRequest(w: Writer, init: CancelJobRequestInit): v
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
   if (init.force !== undefined && init.force) putBool(w, 1272, init.force);
+  if (init.undoAnyway !== undefined && init.undoAnyway) putBool(w, 1280, init.undoAnyway);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -728,10 +753,6 @@ export class RejectJobRequestReader extends Reader {
   noteEnd = 0;
   holdIdStart = 0;
   holdIdEnd = 0;
-  fromStepStart = 0;
-  fromStepEnd = 0;
-  fromStart = false;
-  keepSteps = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -752,10 +773,6 @@ export class RejectJobRequestReader extends Reader {
     this.noteEnd = 0;
     this.holdIdStart = 0;
     this.holdIdEnd = 0;
-    this.fromStepStart = 0;
-    this.fromStepEnd = 0;
-    this.fromStart = false;
-    this.keepSteps = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -902,56 +919,6 @@ export class RejectJobRequestReader extends Reader {
           this.holdIdEnd = pos += n;
           break;
         }
-        case 126: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.fromStepEnd !== 0) this.hasUnknown = true;
-          this.fromStepStart = pos;
-          this.fromStepEnd = pos += n;
-          break;
-        }
-        case 127: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.fromStart = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.fromStart = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 128: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.keepSteps = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.keepSteps = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -987,9 +954,6 @@ export const RejectJobRequestTag = {
   checkpointJson: 978,
   note: 986,
   holdId: 1002,
-  fromStep: 1010,
-  fromStart: 1016,
-  keepSteps: 1024,
 } as const;
 
 /** What `encodeRejectJobRequest` writes. What is absent or zero is not written. */
@@ -1002,9 +966,6 @@ export interface RejectJobRequestInit {
   checkpointJson?: string | Uint8Array;
   note?: string | Uint8Array;
   holdId?: string | Uint8Array;
-  fromStep?: string | Uint8Array;
-  fromStart?: boolean;
-  keepSteps?: boolean;
 }
 
 /** Writes the fields of corvo.v1.RejectJobRequest, without a length before them. */
@@ -1016,9 +977,6 @@ export function encodeRejectJobRequest(w: Writer, init: RejectJobRequestInit): v
   if (init.checkpointJson !== undefined && init.checkpointJson.length > 0) putStringOrBytes(w, 978, init.checkpointJson);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 986, init.note);
   if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 1002, init.holdId);
-  if (init.fromStep !== undefined && init.fromStep.length > 0) putStringOrBytes(w, 1010, init.fromStep);
-  if (init.fromStart !== undefined && init.fromStart) putBool(w, 1016, init.fromStart);
-  if (init.keepSteps !== undefined && init.keepSteps) putBool(w, 1024, init.keepSteps);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -1176,6 +1134,7 @@ export class DeleteJobRequestReader extends Reader {
   requestIdStart = 0;
   requestIdEnd = 0;
   validateOnly = false;
+  force = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1187,6 +1146,7 @@ export class DeleteJobRequestReader extends Reader {
     this.requestIdStart = 0;
     this.requestIdEnd = 0;
     this.validateOnly = false;
+    this.force = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1245,6 +1205,22 @@ export class DeleteJobRequestReader extends Reader {
           this.requestIdEnd = pos += n;
           break;
         }
+        case 159: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.force = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.force = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -1275,6 +1251,7 @@ export const DeleteJobRequestTag = {
   jobId: 10,
   requestId: 882,
   validateOnly: 1520,
+  force: 1272,
 } as const;
 
 /** What `encodeDeleteJobRequest` writes. What is absent or zero is not written. */
@@ -1282,12 +1259,14 @@ export interface DeleteJobRequestInit {
   jobId?: string | Uint8Array;
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
+  force?: boolean;
 }
 
 /** Writes the fields of corvo.v1.DeleteJobRequest, without a length before them. */
 export function encodeDeleteJobRequest(w: Writer, init: DeleteJobRequestInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
+  if (init.force !== undefined && init.force) putBool(w, 1272, init.force);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 

@@ -11,7 +11,7 @@ import type { Flow } from "./flow_pb.js";
 import { file_corvo_v1_flow } from "./flow_pb.js";
 import type { Hold } from "./hold_pb.js";
 import { file_corvo_v1_hold } from "./hold_pb.js";
-import type { AgentState, JobArtifact, JobBatch } from "./worker_pb.js";
+import type { AgentState, JobArtifact, JobBatch, Undoing } from "./worker_pb.js";
 import { file_corvo_v1_worker } from "./worker_pb.js";
 import { file_google_api_annotations } from "../../google/api/annotations_pb.js";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
@@ -22,7 +22,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/job.proto.
  */
 export const file_corvo_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIoQCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAkitw0KA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIQCgdjcmVhdG9yGJEBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3QSHQoEZmxvdxiGASABKAsyDi5jb3J2by52MS5GbG93EiAKDXRpbWVfbGltaXRfbXMYhwEgASgDQgiKtRgEMgJtcxITCgpzdGVwX2NvdW50GKABIAEoDRIUCgtwYXJlbnRfc3RlcBihASABKAkSEgoJc3VzcGVuZGVkGKIBIAEoCBIeCgVob2xkcxijASADKAsyDi5jb3J2by52MS5Ib2xkEhMKCmNhbmNlbGxpbmcYpAEgASgIEhgKD2lkZW1wb3RlbmN5X2tleRiqASABKAkSKAoLY2FsbGJhY2tfb2YYqwEgASgLMhIuY29ydm8udjEuSm9iQmF0Y2hCDQoLX2NoYWluX3N0ZXAiZQoNSm9iRGVwZW5kZW5jeRIYCgZqb2JfaWQYASABKAlCCIq1GAQYAUADEhUKBXN0YXRlGAIgASgJQgaKtRgCGAESEwoDbWV0GAMgASgIQgaKtRgCGAESDgoGcmVhc29uGAQgASgJIjwKDUdldEpvYlJlcXVlc3QSFwoGam9iX2lkGAEgASgJQgeKtRgD8AIBEhIKCW1pbl9pbmRleBi/ASABKAQiSAoOR2V0Sm9iUmVzcG9uc2USGgoDam9iGAEgASgLMg0uY29ydm8udjEuSm9iEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJEChJCdWxrR2V0Sm9ic1JlcXVlc3QSGgoHam9iX2lkcxgBIAMoCUIJirUYBVgBaOgHEhIKCW1pbl9pbmRleBi/ASABKAQidwoTQnVsa0dldEpvYnNSZXNwb25zZRIjCgRqb2JzGAEgAygLMg0uY29ydm8udjEuSm9iQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABEh8KD2RhbWFnZWRfam9iX2lkcxhmIAMoCUIGirUYAkADIrECCg9SZXRyeUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIdCglmcm9tX3N0ZXAYeCABKAlCCoq1GAZg/wHoAQESEgoKZnJvbV9zdGFydBh5IAEoCBISCgprZWVwX3N0ZXBzGHogASgIEg0KBWZvcmNlGHwgASgIEnAKCGlmX3N0YXRlGH0gAygJQl6KtRhaaBCiAVJYAYoBB3BlbmRpbmeKAQZhY3RpdmWKAQRoZWxkigEJY29tcGxldGVkigEIcmV0cnlpbmeKAQRkZWFkigEJY2FuY2VsbGVkigEJc2NoZWR1bGVk6AEBOgaatRgCCAEiYQoQUmV0cnlKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARITCgtob2xkX3JlYXNvbhgCIAEoCRIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJOgaatRgCCAEikwEKEENhbmNlbEpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASDgoFZm9yY2UYnwEgASgIOgaatRgCCAEiRQoRQ2FuY2VsSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSJ5Cg5Ib2xkSm9iUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAICJDCg9Ib2xkSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSKiAQoRQXBwcm92ZUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASHAoHaG9sZF9pZBh9IAEoCUILirUYB0ABYEDoAQE6Bpq1GAIIASJgChJBcHByb3ZlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoIZGVjaXNpb24YZCABKAlCBoq1GAIgARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJIsACChBSZWplY3RKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSDgoGcmV2aXNlGHggASgIEiEKDHBheWxvYWRfanNvbhh5IAEoCUILirUYBwgBOAHIAQESJAoPY2hlY2twb2ludF9qc29uGHogASgJQguKtRgHCAHAAYCAEBIVCgRub3RlGHsgASgJQgeKtRgDYIAgEhwKB2hvbGRfaWQYfSABKAlCC4q1GAdAAWBA6AEBEh0KCWZyb21fc3RlcBh+IAEoCUIKirUYBmD/AegBARISCgpmcm9tX3N0YXJ0GH8gASgIEhMKCmtlZXBfc3RlcHMYgAEgASgIOgaatRgCCAEiXwoRUmVqZWN0Sm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoIZGVjaXNpb24YZCABKAlCBoq1GAIgARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJIoIBCg5Nb3ZlSm9iUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIYCgVxdWV1ZRgCIAEoCUIJirUYBVgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJDCg9Nb3ZlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSJqChBEZWxldGVKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJFChFEZWxldGVKb2JSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJImMKEVJlcXVldWVKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiRgoSUmVxdWV1ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkisQEKGENoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARI9Cghwcmlvcml0eRgCIAEoCUIrirUYJ1gBsgIiY3JpdGljYWwgaGlnaCBub3JtYWwgMyA0IDUgNiA3IDggORIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiTQoZQ2hhbmdlSm9iUHJpb3JpdHlSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIYCg9yZXNvbHZlZF9qb2JfaWQYwQEgASgJKt0BCghKb2JTdGF0ZRIZChVKT0JfU1RBVEVfVU5TUEVDSUZJRUQQABIVChFKT0JfU1RBVEVfUEVORElORxABEhQKEEpPQl9TVEFURV9BQ1RJVkUQAhISCg5KT0JfU1RBVEVfSEVMRBADEhcKE0pPQl9TVEFURV9DT01QTEVURUQQBBIWChJKT0JfU1RBVEVfUkVUUllJTkcQBRISCg5KT0JfU1RBVEVfREVBRBAGEhcKE0pPQl9TVEFURV9DQU5DRUxMRUQQBxIXChNKT0JfU1RBVEVfU0NIRURVTEVEEAgyrg4KCkpvYlNlcnZpY2USdgoGR2V0Sm9iEhcuY29ydm8udjEuR2V0Sm9iUmVxdWVzdBoYLmNvcnZvLnYxLkdldEpvYlJlc3BvbnNlIjmQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCHGIDam9iEhUvYXBpL3YxL2pvYnMve2pvYl9pZH0SmwEKC0J1bGtHZXRKb2JzEhwuY29ydm8udjEuQnVsa0dldEpvYnNSZXF1ZXN0Gh0uY29ydm8udjEuQnVsa0dldEpvYnNSZXNwb25zZSJPkAIBkrUYEjIQVkFMSURBVElPTl9FUlJPUqK1GBIKBGpvYnMSBHJlYWQYAyADQAGC0+STAho6ASoiFS9hcGkvdjEvam9icy9idWxrLWdldBKkAQoIUmV0cnlKb2ISGS5jb3J2by52MS5SZXRyeUpvYlJlcXVlc3QaGi5jb3J2by52MS5SZXRyeUpvYlJlc3BvbnNlImGStRgRMgtSRVRSWV9FUlJPUkABUAGitRgTCgRqb2JzEgVyZXRyeRgGIANAAaq1GAsIChIFcmV0cnkgAYLT5JMCIDoBKiIbL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JldHJ5EqsBCglDYW5jZWxKb2ISGi5jb3J2by52MS5DYW5jZWxKb2JSZXF1ZXN0GhsuY29ydm8udjEuQ2FuY2VsSm9iUmVzcG9uc2UiZZK1GBIyDENBTkNFTF9FUlJPUkABUAGitRgUCgRqb2JzEgZjYW5jZWwYBiADQAGqtRgMCAsSBmNhbmNlbCABgtPkkwIhOgEqIhwvYXBpL3YxL2pvYnMve2pvYl9pZH0vY2FuY2VsEpsBCgdIb2xkSm9iEhguY29ydm8udjEuSG9sZEpvYlJlcXVlc3QaGS5jb3J2by52MS5Ib2xkSm9iUmVzcG9uc2UiW5K1GBAyCkhPTERfRVJST1JAAVABorUYEAoEam9icxIEaG9sZBgGIAOqtRgKCAwSBGhvbGQgAYLT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L2hvbGQSsAEKCkFwcHJvdmVKb2ISGy5jb3J2by52MS5BcHByb3ZlSm9iUmVxdWVzdBocLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXNwb25zZSJnkrUYEzINQVBQUk9WRV9FUlJPUkABUAGitRgTCgRqb2JzEgdhcHByb3ZlGAYgA6q1GA0IDRIHYXBwcm92ZSABgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vYXBwcm92ZRKpAQoJUmVqZWN0Sm9iEhouY29ydm8udjEuUmVqZWN0Sm9iUmVxdWVzdBobLmNvcnZvLnYxLlJlamVjdEpvYlJlc3BvbnNlImOStRgSMgxSRUpFQ1RfRVJST1JAAVABorUYEgoEam9icxIGcmVqZWN0GAYgA6q1GAwIDhIGcmVqZWN0IAGC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS9yZWplY3QSmQEKB01vdmVKb2ISGC5jb3J2by52MS5Nb3ZlSm9iUmVxdWVzdBoZLmNvcnZvLnYxLk1vdmVKb2JSZXNwb25zZSJZkrUYDjIKTU9WRV9FUlJPUlABorUYEAoEam9icxIEbW92ZRgGIAOqtRgKCA8SBG1vdmUgAYLT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L21vdmUSrAEKClJlcXVldWVKb2ISGy5jb3J2by52MS5SZXF1ZXVlSm9iUmVxdWVzdBocLmNvcnZvLnYxLlJlcXVldWVKb2JSZXNwb25zZSJjkrUYDzINUkVRVUVVRV9FUlJPUqK1GBMKBGpvYnMSB3JlcXVldWUYBiADqrUYDQgtEgdyZXF1ZXVlIAGC0+STAiI6ASoiHS9hcGkvdjEvam9icy97am9iX2lkfS9yZXF1ZXVlEs4BChFDaGFuZ2VKb2JQcmlvcml0eRIiLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBojLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVzcG9uc2UicJK1GBAyDlBSSU9SSVRZX0VSUk9SorUYFgoEam9icxIIcHJpb3JpdHkYBiADQAGqtRgVCCwSD2NoYW5nZV9wcmlvcml0eSABgtPkkwIjOgEqIh4vYXBpL3YxL2pvYnMve2pvYl9pZH0vcHJpb3JpdHkSmwEKCURlbGV0ZUpvYhIaLmNvcnZvLnYxLkRlbGV0ZUpvYlJlcXVlc3QaGy5jb3J2by52MS5EZWxldGVKb2JSZXNwb25zZSJVkrUYDjIMREVMRVRFX0VSUk9SorUYEgoEam9icxIGZGVsZXRlGAYgA6q1GAwIEBIGZGVsZXRlIAGC0+STAhcqFS9hcGkvdjEvam9icy97am9iX2lkfUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_hold, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChJjb3J2by92MS9qb2IucHJvdG8SCGNvcnZvLnYxIoQCCghKb2JFcnJvchISCgJpZBgBIAEoA0IGirUYAhgBEhYKBmpvYl9pZBgCIAEoCUIGirUYAhgBEhcKB2F0dGVtcHQYAyABKAVCBoq1GAIYARIVCgVlcnJvchgEIAEoCUIGirUYAhgBEhEKCWJhY2t0cmFjZRgFIAEoCRIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIRCgl3b3JrZXJfaWQYZCABKAkSLgoKc3RhcnRlZF9hdBhlIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFgoOd29ya2VyX3ZlcnNpb24YZiABKAki6Q4KA0pvYhIUCgJpZBgBIAEoCUIIirUYBBgBQAMSFQoFcXVldWUYAiABKAlCBoq1GAIYARIpCgVzdGF0ZRgDIAEoDjISLmNvcnZvLnYxLkpvYlN0YXRlQgaKtRgCGAESHgoMcGF5bG9hZF9qc29uGAQgASgJQgiKtRgECAEYARIYCghwcmlvcml0eRgFIAEoBUIGirUYAhgBEhcKB2F0dGVtcHQYBiABKAVCBoq1GAIYARIbCgttYXhfcmV0cmllcxgHIAEoBUIGirUYAhgBEh0KDXJldHJ5X2JhY2tvZmYYCCABKAlCBoq1GAIYARInChNyZXRyeV9iYXNlX2RlbGF5X21zGAkgASgDQgqKtRgGGAEyAm1zEiYKEnJldHJ5X21heF9kZWxheV9tcxgKIAEoA0IKirUYBhgBMgJtcxISCgp1bmlxdWVfa2V5GAsgASgJEhEKCXdvcmtlcl9pZBgMIAEoCRIYCghob3N0bmFtZRgNIAEoCUIGirUYAkAJEhkKCXRhZ3NfanNvbhgOIAEoCUIGirUYAggBEh0KDXByb2dyZXNzX2pzb24YDyABKAlCBoq1GAIIARIfCg9jaGVja3BvaW50X2pzb24YECABKAlCBoq1GAIIARIbCgtyZXN1bHRfanNvbhgRIAEoCUIGirUYAggBEjQKEGxlYXNlX2V4cGlyZXNfYXQYEiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEjAKDHNjaGVkdWxlZF9hdBgTIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASLQoJZXhwaXJlX2F0GBQgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIZCglwYXJlbnRfaWQYFSABKAlCBoq1GAJACBIuCgpjcmVhdGVkX2F0GBYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIuCgpzdGFydGVkX2F0GBcgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIwCgxjb21wbGV0ZWRfYXQYGCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi0KCWZhaWxlZF9hdBgZIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASIgoGZXJyb3JzGBogAygLMhIuY29ydm8udjEuSm9iRXJyb3ISIwoFYWdlbnQYGyABKAsyFC5jb3J2by52MS5BZ2VudFN0YXRlEhMKC2hvbGRfcmVhc29uGBwgASgJEg0KBWZlbmNlGB0gASgEEjAKDGNhbmNlbGxlZF9hdBgeIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoNcmV2aXNpb25fbm90ZRh4IAEoCRIRCglyZXZpc2lvbnMYeSABKAUSEAoIY29zdF91c2QYeiABKAESEAoIcmVsZWFzZXMYeyABKA0SFgoOcmVsZWFzZV9yZWFzb24YfCABKAkSGAoIY2hhaW5faWQYdSABKAlCBoq1GAJABxIXCgpjaGFpbl9zdGVwGHYgASgFSACIAQESIwoRY2hhaW5fY29uZmlnX2pzb24YdyABKAlCCIq1GAQIAUAFEiwKC3dhaXRpbmdfZm9yGHMgAygLMhcuY29ydm8udjEuSm9iRGVwZW5kZW5jeRIQCghiYXRjaF9pZBh0IAEoCRIcCgtzY2hlZHVsZV9pZBiWASABKAlCBoq1GAJAARI1ChBzY2hlZHVsZV9zbG90X2F0GJcBIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASFQoMY2FsbGJhY2tfdXJsGJgBIAEoCRIQCgdjcmVhdG9yGJEBIAEoCRIpCglhcnRpZmFjdHMYmQEgAygLMhUuY29ydm8udjEuSm9iQXJ0aWZhY3QSHQoEZmxvdxiGASABKAsyDi5jb3J2by52MS5GbG93EiAKDXRpbWVfbGltaXRfbXMYhwEgASgDQgiKtRgEMgJtcxITCgpzdGVwX2NvdW50GKABIAEoDRIUCgtwYXJlbnRfc3RlcBihASABKAkSEgoJc3VzcGVuZGVkGKIBIAEoCBIeCgVob2xkcxijASADKAsyDi5jb3J2by52MS5Ib2xkEhgKD2lkZW1wb3RlbmN5X2tleRiqASABKAkSKAoLY2FsbGJhY2tfb2YYqwEgASgLMhIuY29ydm8udjEuSm9iQmF0Y2gSFQoMcmVzdWx0X2Vycm9yGKwBIAEoCRIjCgZlbmRpbmcYpAEgASgOMhIuY29ydm8udjEuSm9iU3RhdGUSEwoKdW5kb19jb3VudBilASABKA0SFQoMdW5kb25lX2NvdW50GKYBIAEoDRIbChJwb2ludF9vZl9ub19yZXR1cm4YpwEgASgJEiMKB3VuZG9pbmcYqAEgASgLMhEuY29ydm8udjEuVW5kb2luZxIbCgpyZXRyaWVkX2FzGKkBIAEoCUIGirUYAkADQg0KC19jaGFpbl9zdGVwImUKDUpvYkRlcGVuZGVuY3kSGAoGam9iX2lkGAEgASgJQgiKtRgEGAFAAxIVCgVzdGF0ZRgCIAEoCUIGirUYAhgBEhMKA21ldBgDIAEoCEIGirUYAhgBEg4KBnJlYXNvbhgEIAEoCSI8Cg1HZXRKb2JSZXF1ZXN0EhcKBmpvYl9pZBgBIAEoCUIHirUYA/ACARISCgltaW5faW5kZXgYvwEgASgEIkgKDkdldEpvYlJlc3BvbnNlEhoKA2pvYhgBIAEoCzINLmNvcnZvLnYxLkpvYhIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEiRAoSQnVsa0dldEpvYnNSZXF1ZXN0EhoKB2pvYl9pZHMYASADKAlCCYq1GAVYAWjoBxISCgltaW5faW5kZXgYvwEgASgEIncKE0J1bGtHZXRKb2JzUmVzcG9uc2USIwoEam9icxgBIAMoCzINLmNvcnZvLnYxLkpvYkIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgARIfCg9kYW1hZ2VkX2pvYl9pZHMYZiADKAlCBoq1GAJAAyLBAgoPUmV0cnlKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSkwEKCGlmX3N0YXRlGH0gAygJQoABirUYfGgQogF0WAGKAQdwZW5kaW5nigEGYWN0aXZligEEaGVsZIoBCWNvbXBsZXRlZIoBCHJldHJ5aW5nigEEZGVhZIoBCWNhbmNlbGxlZIoBCXNjaGVkdWxlZIoBB3dhaXRpbmeKAQxyb2xsaW5nX2JhY2uKAQZwYXJrZWToAQESDgoGYXNfbmV3GHkgASgIEh0KCWZyb21fc3RlcBh4IAEoCUIKirUYBmD/AegBARIRCglza2lwX3VuZG8YeiABKAg6Bpq1GAIIASJ9ChBSZXRyeUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhMKC2hvbGRfcmVhc29uGAIgASgJEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkSGgoKbmV3X2pvYl9pZBgDIAEoCUIGirUYAkADOgaatRgCCAEiqQEKEENhbmNlbEpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCASDgoFZm9yY2UYnwEgASgIEhQKC3VuZG9fYW55d2F5GKABIAEoCDoGmrUYAggBIkUKEUNhbmNlbEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkieQoOSG9sZEpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggCAiQwoPSG9sZEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkiogEKEUFwcHJvdmVKb2JSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgEhwKB2hvbGRfaWQYfSABKAlCC4q1GAdAAWBA6AEBOgaatRgCCAEiYAoSQXBwcm92ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKCGRlY2lzaW9uGGQgASgJQgaKtRgCIAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSL4AQoQUmVqZWN0Sm9iUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEg4KBnJldmlzZRh4IAEoCBIhCgxwYXlsb2FkX2pzb24YeSABKAlCC4q1GAcIATgByAEBEiQKD2NoZWNrcG9pbnRfanNvbhh6IAEoCUILirUYBwgBwAGAgBASFQoEbm90ZRh7IAEoCUIHirUYA2CAIBIcCgdob2xkX2lkGH0gASgJQguKtRgHQAFgQOgBAToGmrUYAggBIl8KEVJlamVjdEpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKCGRlY2lzaW9uGGQgASgJQgaKtRgCIAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSKCAQoOTW92ZUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGAoFcXVldWUYAiABKAlCCYq1GAVYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiQwoPTW92ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkiegoQRGVsZXRlSm9iUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEg4KBWZvcmNlGJ8BIAEoCDoGmrUYAggBIkUKEURlbGV0ZUpvYlJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkiYwoRUmVxdWV1ZUpvYlJlcXVlc3QSGQoGam9iX2lkGAEgASgJQgmKtRgFWAHwAgESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJGChJSZXF1ZXVlSm9iUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESGAoPcmVzb2x2ZWRfam9iX2lkGMEBIAEoCSKxAQoYQ2hhbmdlSm9iUHJpb3JpdHlSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEj0KCHByaW9yaXR5GAIgASgJQiuKtRgnWAGyAiJjcml0aWNhbCBoaWdoIG5vcm1hbCAzIDQgNSA2IDcgOCA5EhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASJNChlDaGFuZ2VKb2JQcmlvcml0eVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkqpgIKCEpvYlN0YXRlEhkKFUpPQl9TVEFURV9VTlNQRUNJRklFRBAAEhUKEUpPQl9TVEFURV9QRU5ESU5HEAESFAoQSk9CX1NUQVRFX0FDVElWRRACEhIKDkpPQl9TVEFURV9IRUxEEAMSFwoTSk9CX1NUQVRFX0NPTVBMRVRFRBAEEhYKEkpPQl9TVEFURV9SRVRSWUlORxAFEhIKDkpPQl9TVEFURV9ERUFEEAYSFwoTSk9CX1NUQVRFX0NBTkNFTExFRBAHEhcKE0pPQl9TVEFURV9TQ0hFRFVMRUQQCBIVChFKT0JfU1RBVEVfV0FJVElORxAJEhoKFkpPQl9TVEFURV9ST0xMSU5HX0JBQ0sQChIUChBKT0JfU1RBVEVfUEFSS0VEEAsyrg4KCkpvYlNlcnZpY2USdgoGR2V0Sm9iEhcuY29ydm8udjEuR2V0Sm9iUmVxdWVzdBoYLmNvcnZvLnYxLkdldEpvYlJlc3BvbnNlIjmQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCHGIDam9iEhUvYXBpL3YxL2pvYnMve2pvYl9pZH0SmwEKC0J1bGtHZXRKb2JzEhwuY29ydm8udjEuQnVsa0dldEpvYnNSZXF1ZXN0Gh0uY29ydm8udjEuQnVsa0dldEpvYnNSZXNwb25zZSJPkAIBkrUYEjIQVkFMSURBVElPTl9FUlJPUqK1GBIKBGpvYnMSBHJlYWQYAyADQAGC0+STAho6ASoiFS9hcGkvdjEvam9icy9idWxrLWdldBKkAQoIUmV0cnlKb2ISGS5jb3J2by52MS5SZXRyeUpvYlJlcXVlc3QaGi5jb3J2by52MS5SZXRyeUpvYlJlc3BvbnNlImGStRgRMgtSRVRSWV9FUlJPUkABUAGitRgTCgRqb2JzEgVyZXRyeRgGIANAAaq1GAsIChIFcmV0cnkgAYLT5JMCIDoBKiIbL2FwaS92MS9qb2JzL3tqb2JfaWR9L3JldHJ5EqsBCglDYW5jZWxKb2ISGi5jb3J2by52MS5DYW5jZWxKb2JSZXF1ZXN0GhsuY29ydm8udjEuQ2FuY2VsSm9iUmVzcG9uc2UiZZK1GBIyDENBTkNFTF9FUlJPUkABUAGitRgUCgRqb2JzEgZjYW5jZWwYBiADQAGqtRgMCAsSBmNhbmNlbCABgtPkkwIhOgEqIhwvYXBpL3YxL2pvYnMve2pvYl9pZH0vY2FuY2VsEpsBCgdIb2xkSm9iEhguY29ydm8udjEuSG9sZEpvYlJlcXVlc3QaGS5jb3J2by52MS5Ib2xkSm9iUmVzcG9uc2UiW5K1GBAyCkhPTERfRVJST1JAAVABorUYEAoEam9icxIEaG9sZBgGIAOqtRgKCAwSBGhvbGQgAYLT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L2hvbGQSsAEKCkFwcHJvdmVKb2ISGy5jb3J2by52MS5BcHByb3ZlSm9iUmVxdWVzdBocLmNvcnZvLnYxLkFwcHJvdmVKb2JSZXNwb25zZSJnkrUYEzINQVBQUk9WRV9FUlJPUkABUAGitRgTCgRqb2JzEgdhcHByb3ZlGAYgA6q1GA0IDRIHYXBwcm92ZSABgtPkkwIiOgEqIh0vYXBpL3YxL2pvYnMve2pvYl9pZH0vYXBwcm92ZRKpAQoJUmVqZWN0Sm9iEhouY29ydm8udjEuUmVqZWN0Sm9iUmVxdWVzdBobLmNvcnZvLnYxLlJlamVjdEpvYlJlc3BvbnNlImOStRgSMgxSRUpFQ1RfRVJST1JAAVABorUYEgoEam9icxIGcmVqZWN0GAYgA6q1GAwIDhIGcmVqZWN0IAGC0+STAiE6ASoiHC9hcGkvdjEvam9icy97am9iX2lkfS9yZWplY3QSmQEKB01vdmVKb2ISGC5jb3J2by52MS5Nb3ZlSm9iUmVxdWVzdBoZLmNvcnZvLnYxLk1vdmVKb2JSZXNwb25zZSJZkrUYDjIKTU9WRV9FUlJPUlABorUYEAoEam9icxIEbW92ZRgGIAOqtRgKCA8SBG1vdmUgAYLT5JMCHzoBKiIaL2FwaS92MS9qb2JzL3tqb2JfaWR9L21vdmUSrAEKClJlcXVldWVKb2ISGy5jb3J2by52MS5SZXF1ZXVlSm9iUmVxdWVzdBocLmNvcnZvLnYxLlJlcXVldWVKb2JSZXNwb25zZSJjkrUYDzINUkVRVUVVRV9FUlJPUqK1GBMKBGpvYnMSB3JlcXVldWUYBiADqrUYDQgtEgdyZXF1ZXVlIAGC0+STAiI6ASoiHS9hcGkvdjEvam9icy97am9iX2lkfS9yZXF1ZXVlEs4BChFDaGFuZ2VKb2JQcmlvcml0eRIiLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVxdWVzdBojLmNvcnZvLnYxLkNoYW5nZUpvYlByaW9yaXR5UmVzcG9uc2UicJK1GBAyDlBSSU9SSVRZX0VSUk9SorUYFgoEam9icxIIcHJpb3JpdHkYBiADQAGqtRgVCCwSD2NoYW5nZV9wcmlvcml0eSABgtPkkwIjOgEqIh4vYXBpL3YxL2pvYnMve2pvYl9pZH0vcHJpb3JpdHkSmwEKCURlbGV0ZUpvYhIaLmNvcnZvLnYxLkRlbGV0ZUpvYlJlcXVlc3QaGy5jb3J2by52MS5EZWxldGVKb2JSZXNwb25zZSJVkrUYDjIMREVMRVRFX0VSUk9SorUYEgoEam9icxIGZGVsZXRlGAYgA6q1GAwIEBIGZGVsZXRlIAGC0+STAhcqFS9hcGkvdjEvam9icy97am9iX2lkfUIpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_hold, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * The error from one failed attempt.
@@ -470,13 +470,6 @@ export type Job = Message<"corvo.v1.Job"> & {
   holds: Hold[];
 
   /**
-   * True if the job has been asked to cancel or is rolling back, and has yet to finish undoing its steps.
-   *
-   * @generated from field: bool cancelling = 164;
-   */
-  cancelling: boolean;
-
-  /**
    * The job's idempotency key, if it has one.
    *
    * @generated from field: string idempotency_key = 170;
@@ -489,6 +482,56 @@ export type Job = Message<"corvo.v1.Job"> & {
    * @generated from field: corvo.v1.JobBatch callback_of = 171;
    */
   callbackOf?: JobBatch | undefined;
+
+  /**
+   * Why the result of this completed job could not be stored, if it has none for that reason.
+   *
+   * @generated from field: string result_error = 172;
+   */
+  resultError: string;
+
+  /**
+   * The state that a workflow will have once its functions, children and undos have ended. It is set only from the
+   * moment that the workflow has begun to end.
+   *
+   * @generated from field: corvo.v1.JobState ending = 164;
+   */
+  ending: JobState;
+
+  /**
+   * How many undos the workflow has, including those that its completed children have handed over.
+   *
+   * @generated from field: uint32 undo_count = 165;
+   */
+  undoCount: number;
+
+  /**
+   * How many of those undos have completed or were skipped.
+   *
+   * @generated from field: uint32 undone_count = 166;
+   */
+  undoneCount: number;
+
+  /**
+   * The name of the irreversible step, in this job or a descendant, that keeps the workflow from rolling back.
+   *
+   * @generated from field: string point_of_no_return = 167;
+   */
+  pointOfNoReturn: string;
+
+  /**
+   * The step that this job reverses, if it is an undo job.
+   *
+   * @generated from field: corvo.v1.Undoing undoing = 168;
+   */
+  undoing?: Undoing | undefined;
+
+  /**
+   * The ID of the job that a retry with `as_new` has enqueued in place of this one.
+   *
+   * @generated from field: string retried_as = 169;
+   */
+  retriedAs: string;
 };
 
 /**
@@ -696,50 +739,6 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
   validateOnly: boolean;
 
   /**
-   * Runs a finished job again from this step, by removing the step's record and the records of all steps that followed
-   * it. The removed steps get new idempotency keys by the same rule as with `from_start`. You need `force` if a removed
-   * step may have undone a step that is kept, for example if the retry removes a refund and keeps the charge. By
-   * default, a job continues after its completed steps. Such a plain retry fails with `WRONG_STATE` if a job with steps
-   * has completed or has finished rolling back. It can also fail if the handler ran further steps after a failure or
-   * cancellation, because those steps may have undone earlier work.
-   *
-   * @generated from field: string from_step = 120;
-   */
-  fromStep: string;
-
-  /**
-   * Runs a finished job again from the beginning, by removing all of its steps. A step whose function has completed
-   * gets a new idempotency key, so other services perform its action again. A step whose function failed or was
-   * cancelled gets a new key if the handler went on to further steps afterwards.
-   *
-   * @generated from field: bool from_start = 121;
-   */
-  fromStart: boolean;
-
-  /**
-   * Keeps the records of all steps that you do not name. With `from_step`, only that step runs again, and later steps
-   * do not. If the named step started a child job and has not completed, the same child resumes and no new child
-   * starts. Without `from_step`, the job continues after its recorded steps. It does so even if it has completed, or if
-   * its handler ran further steps after a failure or cancellation. You need the permission `jobs:approve`, because the
-   * steps that are kept may rely on a result that the retry changes.
-   *
-   * @generated from field: bool keep_steps = 122;
-   */
-  keepSteps: boolean;
-
-  /**
-   * Lets the retry go ahead although some of the job's work may not have been undone. With `from_start` or `from_step`,
-   * that work is repeated. For example, a card whose refund failed can be charged again. Without `from_start` or
-   * `from_step`, `force` continues a rollback that has stopped because child jobs did not undo their steps. The steps
-   * that started those children are not undone either. Set `force` only if nothing is left to undo, or if you have
-   * undone it in another way. If you combine `force` with `from_step`, you must also be sure that none of the steps
-   * that the retry keeps was undone. You need the permission `jobs:approve`.
-   *
-   * @generated from field: bool force = 124;
-   */
-  force: boolean;
-
-  /**
    * Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
    * `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
    * `active`, a running job is taken from its worker, and can start again before its handler has stopped.
@@ -747,6 +746,29 @@ export type RetryJobRequest = Message<"corvo.v1.RetryJobRequest"> & {
    * @generated from field: repeated string if_state = 125;
    */
   ifState: string[];
+
+  /**
+   * Enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act again. The
+   * old job then points to the new one, and cannot be retried any more. You need the permission `jobs:approve`.
+   *
+   * @generated from field: bool as_new = 121;
+   */
+  asNew: boolean;
+
+  /**
+   * Gives the new job the results, undos and points of no return of the steps before this one. It requires `as_new`,
+   * must name a step outside of groups, and is rejected if one of those earlier steps was undone.
+   *
+   * @generated from field: string from_step = 120;
+   */
+  fromStep: string;
+
+  /**
+   * Gives up the undo that has parked the job, and continues the rollback. You need the permission `jobs:approve`.
+   *
+   * @generated from field: bool skip_undo = 122;
+   */
+  skipUndo: boolean;
 };
 
 /**
@@ -783,6 +805,13 @@ export type RetryJobResponse = Message<"corvo.v1.RetryJobResponse"> & {
    * @generated from field: string resolved_job_id = 193;
    */
   resolvedJobId: string;
+
+  /**
+   * The ID of the new job, if you set `as_new`.
+   *
+   * @generated from field: string new_job_id = 3;
+   */
+  newJobId: string;
 };
 
 /**
@@ -831,12 +860,18 @@ export type CancelJobRequest = Message<"corvo.v1.CancelJobRequest"> & {
   note: string;
 
   /**
-   * Immediately stops a job that has steps, along with its children. By default its handler receives the cancellation
-   * first, so that it can undo its steps.
+   * Stops a workflow and its children immediately, and leaves their work in place. No undo runs.
    *
    * @generated from field: bool force = 159;
    */
   force: boolean;
+
+  /**
+   * Rolls a workflow back although it has passed a point of no return. You need the permission `jobs:approve`.
+   *
+   * @generated from field: bool undo_anyway = 160;
+   */
+  undoAnyway: boolean;
 };
 
 /**
@@ -855,7 +890,7 @@ export type CancelJobResponse = Message<"corvo.v1.CancelJobResponse"> & {
   /**
    * `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
    * `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
-   * with steps stays unfinished while its handler undoes the work of those steps.
+   * with steps stays unfinished until it has rolled back.
    *
    * @generated from field: string status = 1;
    */
@@ -1081,7 +1116,7 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
   revise: boolean;
 
   /**
-   * A replacement payload, as JSON. It requires `revise`. If you omit it, the job keeps its payload.
+   * A replacement payload, as JSON. It requires `revise`, and is rejected for a workflow.
    *
    * @generated from field: string payload_json = 121;
    */
@@ -1111,31 +1146,6 @@ export type RejectJobRequest = Message<"corvo.v1.RejectJobRequest"> & {
    * @generated from field: string hold_id = 125;
    */
   holdId: string;
-
-  /**
-   * Runs the revised job again from this step, by removing the step's record and the records of all steps that followed
-   * it. It requires `revise`.
-   *
-   * @generated from field: string from_step = 126;
-   */
-  fromStep: string;
-
-  /**
-   * Runs the revised job again from the beginning, by removing all of its steps. It requires `revise`.
-   *
-   * @generated from field: bool from_start = 127;
-   */
-  fromStart: boolean;
-
-  /**
-   * Keeps the results of the job's steps when you revise it. Those results were computed before you replaced the
-   * payload or checkpoint. If you replace the payload or checkpoint of a job with steps, you must set this field,
-   * `from_step` or `from_start`. Whichever you choose, any step that has asked a person a question asks it again. This
-   * field requires `revise`.
-   *
-   * @generated from field: bool keep_steps = 128;
-   */
-  keepSteps: boolean;
 };
 
 /**
@@ -1283,6 +1293,13 @@ export type DeleteJobRequest = Message<"corvo.v1.DeleteJobRequest"> & {
    * @generated from field: bool validate_only = 190;
    */
   validateOnly: boolean;
+
+  /**
+   * Deletes an unfinished workflow although it has undos, which then never run.
+   *
+   * @generated from field: bool force = 159;
+   */
+  force: boolean;
 };
 
 /**
@@ -1530,6 +1547,27 @@ export enum JobState {
    * @generated from enum value: JOB_STATE_SCHEDULED = 8;
    */
   SCHEDULED = 8,
+
+  /**
+   * The workflow is waiting for one of its steps, such as a sleep, a signal or a child job, and occupies no worker.
+   *
+   * @generated from enum value: JOB_STATE_WAITING = 9;
+   */
+  WAITING = 9,
+
+  /**
+   * The workflow has given up or was cancelled. It is waiting for its children to stop and for its undo jobs.
+   *
+   * @generated from enum value: JOB_STATE_ROLLING_BACK = 10;
+   */
+  ROLLING_BACK = 10,
+
+  /**
+   * The workflow cannot go on, and is waiting for a person to retry or cancel it. It keeps its steps and its children.
+   *
+   * @generated from enum value: JOB_STATE_PARKED = 11;
+   */
+  PARKED = 11,
 }
 
 /**
@@ -1568,15 +1606,14 @@ export const JobService: GenService<{
     output: typeof BulkGetJobsResponseSchema;
   },
   /**
-   * Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts back, and a
-   * scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails with
-   * `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It fails with `ALREADY_EXISTS`
-   * if another job now holds the unique key. A job that was rejected, or that finished while it was waiting for
-   * approval, is held again. Steps that called child jobs resume the same children. You can retry a finished child job
-   * that is not detached only if it is dead or cancelled. Its parent must still be waiting for it, or be suspended
-   * without having acted on its failure. Otherwise the request fails with `WRONG_STATE`, unless the retry only
-   * continues to undo the child's steps. You cannot retry such a child at all while its parent has a hold other than a
-   * question. If the job has steps, `PreviewRetry` tells you which of them will run again.
+   * Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its attempts back,
+   * and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The request fails
+   * with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if another job now holds the
+   * unique key. A job that was rejected is held again.
+   *
+   * A workflow continues with the same keys and children, and only the steps whose failures ended it run again. If it
+   * has completed or has run an undo, you can only retry it with `as_new`. A finished child or undo job continues when
+   * you retry its parent.
    *
    * @generated from rpc corvo.v1.JobService.RetryJob
    */
@@ -1586,12 +1623,11 @@ export const JobService: GenService<{
     output: typeof RetryJobResponseSchema;
   },
   /**
-   * Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a step's
-   * question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is running, its worker
-   * finds out with the next heartbeat at the latest. If the job has recorded steps, its handler first gets the chance
-   * to undo their work, for example to refund a charge. The job stays unfinished until then, unless you set `force`.
-   * Without `force`, running step functions are not interrupted. A job with recorded steps can be cancelled whatever is
-   * holding it, provided that you do not set `force`. Its handler can undo the steps only after the hold has ended.
+   * Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held for review
+   * has to be rejected instead, unless it is a workflow.
+   *
+   * A workflow starts no more steps. When its running functions and its children have ended, it runs its undos. The
+   * request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of no return.
    *
    * @generated from rpc corvo.v1.JobService.CancelJob
    */

@@ -14,6 +14,145 @@ import type { LimitReportInit } from "./flow_fast.js";
 import { encodeLimitReport } from "./flow_fast.js";
 
 
+/** Reads corvo.v1.StepUndo. */
+export class StepUndoReader extends Reader {
+  stepStart = 0;
+  stepEnd = 0;
+  queueStart = 0;
+  queueEnd = 0;
+  state = 0;
+  jobIdStart = 0;
+  jobIdEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.stepStart = 0;
+    this.stepEnd = 0;
+    this.queueStart = 0;
+    this.queueEnd = 0;
+    this.state = 0;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.stepEnd !== 0) this.hasUnknown = true;
+          this.stepStart = pos;
+          this.stepEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.queueEnd !== 0) this.hasUnknown = true;
+          this.queueStart = pos;
+          this.queueEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.state = b;
+          } else {
+            this.pos = pos;
+            this.state = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.StepUndo for the put functions. */
+export const StepUndoTag = {
+  step: 10,
+  queue: 18,
+  state: 24,
+  jobId: 34,
+} as const;
+
+/** What `encodeStepUndo` writes. What is absent or zero is not written. */
+export interface StepUndoInit {
+  step?: string | Uint8Array;
+  queue?: string | Uint8Array;
+  state?: number;
+  jobId?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.StepUndo, without a length before them. */
+export function encodeStepUndo(w: Writer, init: StepUndoInit): void {
+  if (init.step !== undefined && init.step.length > 0) putStringOrBytes(w, 10, init.step);
+  if (init.queue !== undefined && init.queue.length > 0) putStringOrBytes(w, 18, init.queue);
+  if (init.state !== undefined && init.state !== 0) putInt32(w, 24, init.state);
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 34, init.jobId);
+}
+
 /** Reads corvo.v1.StepRecord. */
 export class StepRecordReader extends Reader {
   nameStart = 0;
@@ -24,9 +163,9 @@ export class StepRecordReader extends Reader {
   resultJsonEnd = 0;
   errorStart = 0;
   errorEnd = 0;
-  errorReasonStart = 0;
-  errorReasonEnd = 0;
-  afterVersion = -0;
+  reason = 0;
+  branchStart = 0;
+  branchEnd = 0;
   createdVersion = -0;
   finishedVersion = -0;
   startedAtStart = 0;
@@ -35,22 +174,23 @@ export class StepRecordReader extends Reader {
   finishedAtStart = 0;
   finishedAtEnd = 0;
   hasFinishedAt = false;
-  attempt = 0;
+  keyStart = 0;
+  keyEnd = 0;
   signalsCount = 0;
   signalsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   signalsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  stepsCount = 0;
-  stepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  stepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  childrenCount = 0;
+  childrenStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  childrenEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   questionStart = 0;
   questionEnd = 0;
   deadlineStart = 0;
   deadlineEnd = 0;
   hasDeadline = false;
-  trigger = 0;
-  triggerNameStart = 0;
-  triggerNameEnd = 0;
-  approved = false;
+  signalStart = 0;
+  signalEnd = 0;
+  childStart = 0;
+  childEnd = 0;
   actorStart = 0;
   actorEnd = 0;
   noteStart = 0;
@@ -65,23 +205,16 @@ export class StepRecordReader extends Reader {
   costEstimated = false;
   holdIdStart = 0;
   holdIdEnd = 0;
-  handledVersion = -0;
-  receivedVersion = -0;
   fingerprintStart = 0;
   fingerprintEnd = 0;
   failures = -0;
   maxAttempts = -0;
-  inserted = false;
-  skippedSignals = -0;
-  uncancellable = false;
-  childUndoUnfinished = false;
-  undoKeyStart = 0;
-  undoKeyEnd = 0;
-  undoVersion = -0;
-  blocksRollback = false;
-  childCheckedVersion = -0;
-  childHasUndos = false;
-  childUndone = false;
+  runs = -0;
+  concurrency = -0;
+  irreversible = false;
+  undosCount = 0;
+  undosStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  undosEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -96,9 +229,9 @@ export class StepRecordReader extends Reader {
     this.resultJsonEnd = 0;
     this.errorStart = 0;
     this.errorEnd = 0;
-    this.errorReasonStart = 0;
-    this.errorReasonEnd = 0;
-    this.afterVersion = 0;
+    this.reason = 0;
+    this.branchStart = 0;
+    this.branchEnd = 0;
     this.createdVersion = 0;
     this.finishedVersion = 0;
     this.startedAtStart = 0;
@@ -107,18 +240,19 @@ export class StepRecordReader extends Reader {
     this.finishedAtStart = 0;
     this.finishedAtEnd = 0;
     this.hasFinishedAt = false;
-    this.attempt = 0;
+    this.keyStart = 0;
+    this.keyEnd = 0;
     this.signalsCount = 0;
-    this.stepsCount = 0;
+    this.childrenCount = 0;
     this.questionStart = 0;
     this.questionEnd = 0;
     this.deadlineStart = 0;
     this.deadlineEnd = 0;
     this.hasDeadline = false;
-    this.trigger = 0;
-    this.triggerNameStart = 0;
-    this.triggerNameEnd = 0;
-    this.approved = false;
+    this.signalStart = 0;
+    this.signalEnd = 0;
+    this.childStart = 0;
+    this.childEnd = 0;
     this.actorStart = 0;
     this.actorEnd = 0;
     this.noteStart = 0;
@@ -133,23 +267,14 @@ export class StepRecordReader extends Reader {
     this.costEstimated = false;
     this.holdIdStart = 0;
     this.holdIdEnd = 0;
-    this.handledVersion = 0;
-    this.receivedVersion = 0;
     this.fingerprintStart = 0;
     this.fingerprintEnd = 0;
     this.failures = 0;
     this.maxAttempts = 0;
-    this.inserted = false;
-    this.skippedSignals = 0;
-    this.uncancellable = false;
-    this.childUndoUnfinished = false;
-    this.undoKeyStart = 0;
-    this.undoKeyEnd = 0;
-    this.undoVersion = 0;
-    this.blocksRollback = false;
-    this.childCheckedVersion = 0;
-    this.childHasUndos = false;
-    this.childUndone = false;
+    this.runs = 0;
+    this.concurrency = 0;
+    this.irreversible = false;
+    this.undosCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -252,6 +377,21 @@ export class StepRecordReader extends Reader {
           break;
         }
         case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.reason = b;
+          } else {
+            this.pos = pos;
+            this.reason = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 7: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -264,24 +404,9 @@ export class StepRecordReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.errorReasonEnd !== 0) this.hasUnknown = true;
-          this.errorReasonStart = pos;
-          this.errorReasonEnd = pos += n;
-          break;
-        }
-        case 7: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.afterVersion = b;
-          } else {
-            this.pos = pos;
-            this.afterVersion = this.varint32();
-            pos = this.pos;
-          }
+          if (this.branchEnd !== 0) this.hasUnknown = true;
+          this.branchStart = pos;
+          this.branchEnd = pos += n;
           break;
         }
         case 8: {
@@ -353,18 +478,21 @@ export class StepRecordReader extends Reader {
           break;
         }
         case 12: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.attempt = b;
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
           } else {
             this.pos = pos;
-            this.attempt = this.varint32() | 0;
+            n = this.varint32();
             pos = this.pos;
           }
+          if (n > end - pos) truncated(pos);
+          if (this.keyEnd !== 0) this.hasUnknown = true;
+          this.keyStart = pos;
+          this.keyEnd = pos += n;
           break;
         }
         case 13: {
@@ -402,13 +530,13 @@ export class StepRecordReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          const i = this.stepsCount++;
-          if (i === this.stepsStart.length) {
-            this.stepsStart = grown(this.stepsStart);
-            this.stepsEnd = grown(this.stepsEnd);
+          const i = this.childrenCount++;
+          if (i === this.childrenStart.length) {
+            this.childrenStart = grown(this.childrenStart);
+            this.childrenEnd = grown(this.childrenEnd);
           }
-          this.stepsStart[i] = pos;
-          this.stepsEnd[i] = pos += n;
+          this.childrenStart[i] = pos;
+          this.childrenEnd[i] = pos += n;
           break;
         }
         case 15: {
@@ -454,18 +582,21 @@ export class StepRecordReader extends Reader {
           break;
         }
         case 17: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 64) !== 0) this.hasUnknown = true;
-          seen |= 64;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.trigger = b;
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
           } else {
             this.pos = pos;
-            this.trigger = this.varint32() | 0;
+            n = this.varint32();
             pos = this.pos;
           }
+          if (n > end - pos) truncated(pos);
+          if (this.signalEnd !== 0) this.hasUnknown = true;
+          this.signalStart = pos;
+          this.signalEnd = pos += n;
           break;
         }
         case 18: {
@@ -481,25 +612,9 @@ export class StepRecordReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.triggerNameEnd !== 0) this.hasUnknown = true;
-          this.triggerNameStart = pos;
-          this.triggerNameEnd = pos += n;
-          break;
-        }
-        case 19: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 128) !== 0) this.hasUnknown = true;
-          seen |= 128;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.approved = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.approved = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
+          if (this.childEnd !== 0) this.hasUnknown = true;
+          this.childStart = pos;
+          this.childEnd = pos += n;
           break;
         }
         case 20: {
@@ -558,8 +673,8 @@ export class StepRecordReader extends Reader {
         }
         case 23: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 256) !== 0) this.hasUnknown = true;
-          seen |= 256;
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -593,8 +708,8 @@ export class StepRecordReader extends Reader {
         }
         case 25: {
           if ((tag & 7) !== 1) this.odd(tag, pos);
-          if ((seen & 512) !== 0) this.hasUnknown = true;
-          seen |= 512;
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
           if (end - pos < 8) truncated(pos);
           this.reservedUsd = doubleAt(buf, pos);
           pos += 8;
@@ -602,8 +717,8 @@ export class StepRecordReader extends Reader {
         }
         case 26: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1024) !== 0) this.hasUnknown = true;
-          seen |= 1024;
+          if ((seen & 128) !== 0) this.hasUnknown = true;
+          seen |= 128;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -634,37 +749,7 @@ export class StepRecordReader extends Reader {
           this.holdIdEnd = pos += n;
           break;
         }
-        case 30: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2048) !== 0) this.hasUnknown = true;
-          seen |= 2048;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.handledVersion = b;
-          } else {
-            this.pos = pos;
-            this.handledVersion = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 31: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4096) !== 0) this.hasUnknown = true;
-          seen |= 4096;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.receivedVersion = b;
-          } else {
-            this.pos = pos;
-            this.receivedVersion = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 32: {
+        case 28: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -682,10 +767,10 @@ export class StepRecordReader extends Reader {
           this.fingerprintEnd = pos += n;
           break;
         }
-        case 33: {
+        case 29: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8192) !== 0) this.hasUnknown = true;
-          seen |= 8192;
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -697,10 +782,10 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
-        case 34: {
+        case 30: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16384) !== 0) this.hasUnknown = true;
-          seen |= 16384;
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -712,70 +797,53 @@ export class StepRecordReader extends Reader {
           }
           break;
         }
-        case 35: {
+        case 31: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32768) !== 0) this.hasUnknown = true;
-          seen |= 32768;
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.inserted = b !== 0;
+            this.runs = b;
+          } else {
+            this.pos = pos;
+            this.runs = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 32: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.concurrency = b;
+          } else {
+            this.pos = pos;
+            this.concurrency = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 33: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4096) !== 0) this.hasUnknown = true;
+          seen |= 4096;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.irreversible = b !== 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.inserted = this.lo !== 0 || this.hi !== 0;
+            this.irreversible = this.lo !== 0 || this.hi !== 0;
             pos = this.pos;
           }
           break;
         }
-        case 36: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 65536) !== 0) this.hasUnknown = true;
-          seen |= 65536;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.skippedSignals = b;
-          } else {
-            this.pos = pos;
-            this.skippedSignals = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 37: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 131072) !== 0) this.hasUnknown = true;
-          seen |= 131072;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.uncancellable = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.uncancellable = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 38: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 262144) !== 0) this.hasUnknown = true;
-          seen |= 262144;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.childUndoUnfinished = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.childUndoUnfinished = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 39: {
+        case 34: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -788,87 +856,13 @@ export class StepRecordReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.undoKeyEnd !== 0) this.hasUnknown = true;
-          this.undoKeyStart = pos;
-          this.undoKeyEnd = pos += n;
-          break;
-        }
-        case 40: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 524288) !== 0) this.hasUnknown = true;
-          seen |= 524288;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.undoVersion = b;
-          } else {
-            this.pos = pos;
-            this.undoVersion = this.varint32();
-            pos = this.pos;
+          const i = this.undosCount++;
+          if (i === this.undosStart.length) {
+            this.undosStart = grown(this.undosStart);
+            this.undosEnd = grown(this.undosEnd);
           }
-          break;
-        }
-        case 41: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1048576) !== 0) this.hasUnknown = true;
-          seen |= 1048576;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.blocksRollback = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.blocksRollback = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 42: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2097152) !== 0) this.hasUnknown = true;
-          seen |= 2097152;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.childCheckedVersion = b;
-          } else {
-            this.pos = pos;
-            this.childCheckedVersion = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 43: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4194304) !== 0) this.hasUnknown = true;
-          seen |= 4194304;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.childHasUndos = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.childHasUndos = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 45: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8388608) !== 0) this.hasUnknown = true;
-          seen |= 8388608;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.childUndone = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.childUndone = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
+          this.undosStart[i] = pos;
+          this.undosEnd[i] = pos += n;
           break;
         }
         default:
@@ -887,20 +881,19 @@ export const StepRecordTag = {
   state: 24,
   resultJson: 34,
   error: 42,
-  errorReason: 50,
-  afterVersion: 56,
+  reason: 48,
+  branch: 58,
   createdVersion: 64,
   finishedVersion: 72,
   startedAt: 82,
   finishedAt: 90,
-  attempt: 96,
+  key: 98,
   signals: 106,
-  steps: 114,
+  children: 114,
   question: 122,
   deadline: 130,
-  trigger: 136,
-  triggerName: 146,
-  approved: 152,
+  signal: 138,
+  child: 146,
   actor: 162,
   note: 170,
   childJobId: 178,
@@ -909,21 +902,13 @@ export const StepRecordTag = {
   reservedUsd: 201,
   costEstimated: 208,
   holdId: 218,
-  handledVersion: 240,
-  receivedVersion: 248,
-  fingerprint: 258,
-  failures: 264,
-  maxAttempts: 272,
-  inserted: 280,
-  skippedSignals: 288,
-  uncancellable: 296,
-  childUndoUnfinished: 304,
-  undoKey: 314,
-  undoVersion: 320,
-  blocksRollback: 328,
-  childCheckedVersion: 336,
-  childHasUndos: 344,
-  childUndone: 360,
+  fingerprint: 226,
+  failures: 232,
+  maxAttempts: 240,
+  runs: 248,
+  concurrency: 256,
+  irreversible: 264,
+  undos: 274,
 } as const;
 
 /** What `encodeStepRecord` writes. What is absent or zero is not written. */
@@ -933,20 +918,19 @@ export interface StepRecordInit {
   state?: number;
   resultJson?: string | Uint8Array;
   error?: string | Uint8Array;
-  errorReason?: string | Uint8Array;
-  afterVersion?: number;
+  reason?: number;
+  branch?: string | Uint8Array;
   createdVersion?: number;
   finishedVersion?: number;
   startedAt?: TimestampInit;
   finishedAt?: TimestampInit;
-  attempt?: number;
+  key?: string | Uint8Array;
   signals?: readonly (string | Uint8Array)[];
-  steps?: readonly (string | Uint8Array)[];
+  children?: readonly (string | Uint8Array)[];
   question?: string | Uint8Array;
   deadline?: TimestampInit;
-  trigger?: number;
-  triggerName?: string | Uint8Array;
-  approved?: boolean;
+  signal?: string | Uint8Array;
+  child?: string | Uint8Array;
   actor?: string | Uint8Array;
   note?: string | Uint8Array;
   childJobId?: string | Uint8Array;
@@ -955,27 +939,20 @@ export interface StepRecordInit {
   reservedUsd?: number;
   costEstimated?: boolean;
   holdId?: string | Uint8Array;
-  handledVersion?: number;
-  receivedVersion?: number;
   fingerprint?: string | Uint8Array;
   failures?: number;
   maxAttempts?: number;
-  inserted?: boolean;
-  skippedSignals?: number;
-  uncancellable?: boolean;
-  childUndoUnfinished?: boolean;
-  undoKey?: string | Uint8Array;
-  undoVersion?: number;
-  blocksRollback?: boolean;
-  childCheckedVersion?: number;
-  childHasUndos?: boolean;
-  childUndone?: boolean;
+  runs?: number;
+  concurrency?: number;
+  irreversible?: boolean;
+  undos?: readonly StepUndoInit[];
 }
 
 let startedAtOfStepRecord = 0;
 let finishedAtOfStepRecord = 0;
 let deadlineOfStepRecord = 0;
 let usageOfStepRecord = 0;
+let undosOfStepRecord = 0;
 /** Writes the fields of corvo.v1.StepRecord, without a length before them. */
 export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
@@ -983,8 +960,8 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.state !== undefined && init.state !== 0) putInt32(w, 24, init.state);
   if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 34, init.resultJson);
   if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 42, init.error);
-  if (init.errorReason !== undefined && init.errorReason.length > 0) putStringOrBytes(w, 50, init.errorReason);
-  if (init.afterVersion !== undefined && init.afterVersion !== 0) putUint32(w, 56, init.afterVersion);
+  if (init.reason !== undefined && init.reason !== 0) putInt32(w, 48, init.reason);
+  if (init.branch !== undefined && init.branch.length > 0) putStringOrBytes(w, 58, init.branch);
   if (init.createdVersion !== undefined && init.createdVersion !== 0) putUint32(w, 64, init.createdVersion);
   if (init.finishedVersion !== undefined && init.finishedVersion !== 0) putUint32(w, 72, init.finishedVersion);
   if (init.startedAt !== undefined) {
@@ -997,18 +974,17 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
     encodeTimestamp(w, init.finishedAt);
     finishedAtOfStepRecord = endMessage(w, at);
   }
-  if (init.attempt !== undefined && init.attempt !== 0) putInt32(w, 96, init.attempt);
+  if (init.key !== undefined && init.key.length > 0) putStringOrBytes(w, 98, init.key);
   if (init.signals !== undefined) for (const one of init.signals) putStringOrBytes(w, 106, one);
-  if (init.steps !== undefined) for (const one of init.steps) putStringOrBytes(w, 114, one);
+  if (init.children !== undefined) for (const one of init.children) putStringOrBytes(w, 114, one);
   if (init.question !== undefined && init.question.length > 0) putStringOrBytes(w, 122, init.question);
   if (init.deadline !== undefined) {
     const at = beginMessage(w, 130, deadlineOfStepRecord);
     encodeTimestamp(w, init.deadline);
     deadlineOfStepRecord = endMessage(w, at);
   }
-  if (init.trigger !== undefined && init.trigger !== 0) putInt32(w, 136, init.trigger);
-  if (init.triggerName !== undefined && init.triggerName.length > 0) putStringOrBytes(w, 146, init.triggerName);
-  if (init.approved !== undefined && init.approved) putBool(w, 152, init.approved);
+  if (init.signal !== undefined && init.signal.length > 0) putStringOrBytes(w, 138, init.signal);
+  if (init.child !== undefined && init.child.length > 0) putStringOrBytes(w, 146, init.child);
   if (init.actor !== undefined && init.actor.length > 0) putStringOrBytes(w, 162, init.actor);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 170, init.note);
   if (init.childJobId !== undefined && init.childJobId.length > 0) putStringOrBytes(w, 178, init.childJobId);
@@ -1021,51 +997,44 @@ export function encodeStepRecord(w: Writer, init: StepRecordInit): void {
   if (init.reservedUsd !== undefined && (init.reservedUsd !== 0 || Object.is(init.reservedUsd, -0))) putDouble(w, 201, init.reservedUsd);
   if (init.costEstimated !== undefined && init.costEstimated) putBool(w, 208, init.costEstimated);
   if (init.holdId !== undefined && init.holdId.length > 0) putStringOrBytes(w, 218, init.holdId);
-  if (init.handledVersion !== undefined && init.handledVersion !== 0) putUint32(w, 240, init.handledVersion);
-  if (init.receivedVersion !== undefined && init.receivedVersion !== 0) putUint32(w, 248, init.receivedVersion);
-  if (init.fingerprint !== undefined && init.fingerprint.length > 0) putStringOrBytes(w, 258, init.fingerprint);
-  if (init.failures !== undefined && init.failures !== 0) putUint32(w, 264, init.failures);
-  if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 272, init.maxAttempts);
-  if (init.inserted !== undefined && init.inserted) putBool(w, 280, init.inserted);
-  if (init.skippedSignals !== undefined && init.skippedSignals !== 0) putUint32(w, 288, init.skippedSignals);
-  if (init.uncancellable !== undefined && init.uncancellable) putBool(w, 296, init.uncancellable);
-  if (init.childUndoUnfinished !== undefined && init.childUndoUnfinished) putBool(w, 304, init.childUndoUnfinished);
-  if (init.undoKey !== undefined && init.undoKey.length > 0) putStringOrBytes(w, 314, init.undoKey);
-  if (init.undoVersion !== undefined && init.undoVersion !== 0) putUint32(w, 320, init.undoVersion);
-  if (init.blocksRollback !== undefined && init.blocksRollback) putBool(w, 328, init.blocksRollback);
-  if (init.childCheckedVersion !== undefined && init.childCheckedVersion !== 0) putUint32(w, 336, init.childCheckedVersion);
-  if (init.childHasUndos !== undefined && init.childHasUndos) putBool(w, 344, init.childHasUndos);
-  if (init.childUndone !== undefined && init.childUndone) putBool(w, 360, init.childUndone);
+  if (init.fingerprint !== undefined && init.fingerprint.length > 0) putStringOrBytes(w, 226, init.fingerprint);
+  if (init.failures !== undefined && init.failures !== 0) putUint32(w, 232, init.failures);
+  if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 240, init.maxAttempts);
+  if (init.runs !== undefined && init.runs !== 0) putUint32(w, 248, init.runs);
+  if (init.concurrency !== undefined && init.concurrency !== 0) putUint32(w, 256, init.concurrency);
+  if (init.irreversible !== undefined && init.irreversible) putBool(w, 264, init.irreversible);
+  if (init.undos !== undefined) {
+    for (const one of init.undos) {
+      const at = beginMessage(w, 274, undosOfStepRecord);
+      encodeStepUndo(w, one);
+      undosOfStepRecord = endMessage(w, at);
+    }
+  }
 }
 
-/** Reads corvo.v1.StepWrite. */
-export class StepWriteReader extends Reader {
+/** Reads corvo.v1.StepStart. */
+export class StepStartReader extends Reader {
   nameStart = 0;
   nameEnd = 0;
-  afterVersion = -0;
-  runStart = 0;
-  runEnd = 0;
-  hasRun = false;
+  branchStart = 0;
+  branchEnd = 0;
+  kind = 0;
+  fingerprintStart = 0;
+  fingerprintEnd = 0;
+  maxAttempts = -0;
+  reserveUsd = -0;
+  undoStart = 0;
+  undoEnd = 0;
+  hasUndo = false;
+  irreversible = false;
   waitStart = 0;
   waitEnd = 0;
   hasWait = false;
-  callStart = 0;
-  callEnd = 0;
-  hasCall = false;
-  reserveUsd = -0;
-  settleStart = 0;
-  settleEnd = 0;
-  hasSettle = false;
-  handled = false;
-  begin = false;
-  cancel = false;
-  skipSignalStart = 0;
-  skipSignalEnd = 0;
-  maxAttempts = -0;
-  inserted = false;
-  uncancellable = false;
-  undoKeyStart = 0;
-  undoKeyEnd = 0;
+  childStart = 0;
+  childEnd = 0;
+  hasChild = false;
+  detached = false;
+  concurrency = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1074,30 +1043,25 @@ export class StepWriteReader extends Reader {
     this.hasUnknown = false;
     this.nameStart = 0;
     this.nameEnd = 0;
-    this.afterVersion = 0;
-    this.runStart = 0;
-    this.runEnd = 0;
-    this.hasRun = false;
+    this.branchStart = 0;
+    this.branchEnd = 0;
+    this.kind = 0;
+    this.fingerprintStart = 0;
+    this.fingerprintEnd = 0;
+    this.maxAttempts = 0;
+    this.reserveUsd = 0;
+    this.undoStart = 0;
+    this.undoEnd = 0;
+    this.hasUndo = false;
+    this.irreversible = false;
     this.waitStart = 0;
     this.waitEnd = 0;
     this.hasWait = false;
-    this.callStart = 0;
-    this.callEnd = 0;
-    this.hasCall = false;
-    this.reserveUsd = 0;
-    this.settleStart = 0;
-    this.settleEnd = 0;
-    this.hasSettle = false;
-    this.handled = false;
-    this.begin = false;
-    this.cancel = false;
-    this.skipSignalStart = 0;
-    this.skipSignalEnd = 0;
-    this.maxAttempts = 0;
-    this.inserted = false;
-    this.uncancellable = false;
-    this.undoKeyStart = 0;
-    this.undoKeyEnd = 0;
+    this.childStart = 0;
+    this.childEnd = 0;
+    this.hasChild = false;
+    this.detached = false;
+    this.concurrency = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1113,7 +1077,330 @@ export class StepWriteReader extends Reader {
           pos = this.pos;
         }
       }
-      if (tag < 128) {
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.branchEnd !== 0) this.hasUnknown = true;
+          this.branchStart = pos;
+          this.branchEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.kind = b;
+          } else {
+            this.pos = pos;
+            this.kind = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.fingerprintEnd !== 0) this.hasUnknown = true;
+          this.fingerprintStart = pos;
+          this.fingerprintEnd = pos += n;
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.maxAttempts = b;
+          } else {
+            this.pos = pos;
+            this.maxAttempts = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 6: {
+          if ((tag & 7) !== 1) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          if (end - pos < 8) truncated(pos);
+          this.reserveUsd = doubleAt(buf, pos);
+          pos += 8;
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.undoEnd !== 0) this.hasUnknown = true;
+          this.undoStart = pos;
+          this.undoEnd = pos += n;
+          this.hasUndo = true;
+          break;
+        }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.irreversible = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.irreversible = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 9: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.waitEnd !== 0) this.hasUnknown = true;
+          this.waitStart = pos;
+          this.waitEnd = pos += n;
+          this.hasWait = true;
+          break;
+        }
+        case 10: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.childEnd !== 0) this.hasUnknown = true;
+          this.childStart = pos;
+          this.childEnd = pos += n;
+          this.hasChild = true;
+          break;
+        }
+        case 11: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.detached = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.detached = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 12: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.concurrency = b;
+          } else {
+            this.pos = pos;
+            this.concurrency = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.StepStart for the put functions. */
+export const StepStartTag = {
+  name: 10,
+  branch: 18,
+  kind: 24,
+  fingerprint: 34,
+  maxAttempts: 40,
+  reserveUsd: 49,
+  undo: 58,
+  irreversible: 64,
+  wait: 74,
+  child: 82,
+  detached: 88,
+  concurrency: 96,
+} as const;
+
+/** What `encodeStepStart` writes. What is absent or zero is not written. */
+export interface StepStartInit {
+  name?: string | Uint8Array;
+  branch?: string | Uint8Array;
+  kind?: number;
+  fingerprint?: string | Uint8Array;
+  maxAttempts?: number;
+  reserveUsd?: number;
+  undo?: EnqueueRequestInit;
+  irreversible?: boolean;
+  wait?: StepWaitInit;
+  child?: EnqueueRequestInit;
+  detached?: boolean;
+  concurrency?: number;
+}
+
+let undoOfStepStart = 0;
+let waitOfStepStart = 0;
+let childOfStepStart = 0;
+/** Writes the fields of corvo.v1.StepStart, without a length before them. */
+export function encodeStepStart(w: Writer, init: StepStartInit): void {
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.branch !== undefined && init.branch.length > 0) putStringOrBytes(w, 18, init.branch);
+  if (init.kind !== undefined && init.kind !== 0) putInt32(w, 24, init.kind);
+  if (init.fingerprint !== undefined && init.fingerprint.length > 0) putStringOrBytes(w, 34, init.fingerprint);
+  if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 40, init.maxAttempts);
+  if (init.reserveUsd !== undefined && (init.reserveUsd !== 0 || Object.is(init.reserveUsd, -0))) putDouble(w, 49, init.reserveUsd);
+  if (init.undo !== undefined) {
+    const at = beginMessage(w, 58, undoOfStepStart);
+    encodeEnqueueRequest(w, init.undo);
+    undoOfStepStart = endMessage(w, at);
+  }
+  if (init.irreversible !== undefined && init.irreversible) putBool(w, 64, init.irreversible);
+  if (init.wait !== undefined) {
+    const at = beginMessage(w, 74, waitOfStepStart);
+    encodeStepWait(w, init.wait);
+    waitOfStepStart = endMessage(w, at);
+  }
+  if (init.child !== undefined) {
+    const at = beginMessage(w, 82, childOfStepStart);
+    encodeEnqueueRequest(w, init.child);
+    childOfStepStart = endMessage(w, at);
+  }
+  if (init.detached !== undefined && init.detached) putBool(w, 88, init.detached);
+  if (init.concurrency !== undefined && init.concurrency !== 0) putUint32(w, 96, init.concurrency);
+}
+
+/** Reads corvo.v1.StepFinish. */
+export class StepFinishReader extends Reader {
+  nameStart = 0;
+  nameEnd = 0;
+  run = -0;
+  resultJsonStart = 0;
+  resultJsonEnd = 0;
+  errorStart = 0;
+  errorEnd = 0;
+  hasError = false;
+  discard = false;
+  retryAfterMs = -0;
+  retryAfterMsLo = -0;
+  retryAfterMsHi = -0;
+  hasRetryAfterMs = false;
+  usageStart = 0;
+  usageEnd = 0;
+  hasUsage = false;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.run = 0;
+    this.resultJsonStart = 0;
+    this.resultJsonEnd = 0;
+    this.errorStart = 0;
+    this.errorEnd = 0;
+    this.hasError = false;
+    this.discard = false;
+    this.retryAfterMs = 0;
+    this.retryAfterMsLo = 0;
+    this.retryAfterMsHi = 0;
+    this.hasRetryAfterMs = false;
+    this.usageStart = 0;
+    this.usageEnd = 0;
+    this.hasUsage = false;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
       switch (tag >>> 3) {
         case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
@@ -1140,372 +1427,15 @@ export class StepWriteReader extends Reader {
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
-            this.afterVersion = b;
+            this.run = b;
           } else {
             this.pos = pos;
-            this.afterVersion = this.varint32();
+            this.run = this.varint32();
             pos = this.pos;
           }
           break;
         }
         case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.runEnd !== 0) this.hasUnknown = true;
-          this.runStart = pos;
-          this.runEnd = pos += n;
-          this.hasRun = true;
-          break;
-        }
-        case 4: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.waitEnd !== 0) this.hasUnknown = true;
-          this.waitStart = pos;
-          this.waitEnd = pos += n;
-          this.hasWait = true;
-          break;
-        }
-        case 5: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.callEnd !== 0) this.hasUnknown = true;
-          this.callStart = pos;
-          this.callEnd = pos += n;
-          this.hasCall = true;
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 1) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          if (end - pos < 8) truncated(pos);
-          this.reserveUsd = doubleAt(buf, pos);
-          pos += 8;
-          break;
-        }
-        case 7: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.settleEnd !== 0) this.hasUnknown = true;
-          this.settleStart = pos;
-          this.settleEnd = pos += n;
-          this.hasSettle = true;
-          break;
-        }
-        case 10: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.handled = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.handled = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 11: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.begin = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.begin = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 12: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.cancel = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.cancel = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 13: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.skipSignalEnd !== 0) this.hasUnknown = true;
-          this.skipSignalStart = pos;
-          this.skipSignalEnd = pos += n;
-          break;
-        }
-        case 14: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.maxAttempts = b;
-          } else {
-            this.pos = pos;
-            this.maxAttempts = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 15: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 64) !== 0) this.hasUnknown = true;
-          seen |= 64;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.inserted = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.inserted = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      } else {
-      switch (tag >>> 3) {
-        case 16: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 128) !== 0) this.hasUnknown = true;
-          seen |= 128;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.uncancellable = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.uncancellable = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 17: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.undoKeyEnd !== 0) this.hasUnknown = true;
-          this.undoKeyStart = pos;
-          this.undoKeyEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-      }
-    }
-    return this;
-  }
-}
-
-/** Tags of corvo.v1.StepWrite for the put functions. */
-export const StepWriteTag = {
-  name: 10,
-  afterVersion: 16,
-  run: 26,
-  wait: 34,
-  call: 42,
-  reserveUsd: 49,
-  settle: 58,
-  handled: 80,
-  begin: 88,
-  cancel: 96,
-  skipSignal: 106,
-  maxAttempts: 112,
-  inserted: 120,
-  uncancellable: 128,
-  undoKey: 138,
-} as const;
-
-/** What `encodeStepWrite` writes. What is absent or zero is not written. */
-export interface StepWriteInit {
-  name?: string | Uint8Array;
-  afterVersion?: number;
-  run?: StepOutcomeInit;
-  wait?: StepWaitInit;
-  call?: StepCallInit;
-  reserveUsd?: number;
-  settle?: UsageReportInit;
-  handled?: boolean;
-  begin?: boolean;
-  cancel?: boolean;
-  skipSignal?: string | Uint8Array;
-  maxAttempts?: number;
-  inserted?: boolean;
-  uncancellable?: boolean;
-  undoKey?: string | Uint8Array;
-}
-
-let runOfStepWrite = 0;
-let waitOfStepWrite = 0;
-let callOfStepWrite = 0;
-let settleOfStepWrite = 0;
-/** Writes the fields of corvo.v1.StepWrite, without a length before them. */
-export function encodeStepWrite(w: Writer, init: StepWriteInit): void {
-  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
-  if (init.afterVersion !== undefined && init.afterVersion !== 0) putUint32(w, 16, init.afterVersion);
-  if (init.run !== undefined) {
-    const at = beginMessage(w, 26, runOfStepWrite);
-    encodeStepOutcome(w, init.run);
-    runOfStepWrite = endMessage(w, at);
-  }
-  if (init.wait !== undefined) {
-    const at = beginMessage(w, 34, waitOfStepWrite);
-    encodeStepWait(w, init.wait);
-    waitOfStepWrite = endMessage(w, at);
-  }
-  if (init.call !== undefined) {
-    const at = beginMessage(w, 42, callOfStepWrite);
-    encodeStepCall(w, init.call);
-    callOfStepWrite = endMessage(w, at);
-  }
-  if (init.reserveUsd !== undefined && (init.reserveUsd !== 0 || Object.is(init.reserveUsd, -0))) putDouble(w, 49, init.reserveUsd);
-  if (init.settle !== undefined) {
-    const at = beginMessage(w, 58, settleOfStepWrite);
-    encodeUsageReport(w, init.settle);
-    settleOfStepWrite = endMessage(w, at);
-  }
-  if (init.handled !== undefined && init.handled) putBool(w, 80, init.handled);
-  if (init.begin !== undefined && init.begin) putBool(w, 88, init.begin);
-  if (init.cancel !== undefined && init.cancel) putBool(w, 96, init.cancel);
-  if (init.skipSignal !== undefined && init.skipSignal.length > 0) putStringOrBytes(w, 106, init.skipSignal);
-  if (init.maxAttempts !== undefined && init.maxAttempts !== 0) putUint32(w, 112, init.maxAttempts);
-  if (init.inserted !== undefined && init.inserted) putBool(w, 120, init.inserted);
-  if (init.uncancellable !== undefined && init.uncancellable) putBool(w, 128, init.uncancellable);
-  if (init.undoKey !== undefined && init.undoKey.length > 0) putStringOrBytes(w, 138, init.undoKey);
-}
-
-/** Reads corvo.v1.StepOutcome. */
-export class StepOutcomeReader extends Reader {
-  resultJsonStart = 0;
-  resultJsonEnd = 0;
-  errorStart = 0;
-  errorEnd = 0;
-  durationMs = -0;
-  durationMsLo = -0;
-  durationMsHi = -0;
-  usageStart = 0;
-  usageEnd = 0;
-  hasUsage = false;
-  retryable = false;
-  errorReasonStart = 0;
-  errorReasonEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.resultJsonStart = 0;
-    this.resultJsonEnd = 0;
-    this.errorStart = 0;
-    this.errorEnd = 0;
-    this.durationMs = 0;
-    this.durationMsLo = 0;
-    this.durationMsHi = 0;
-    this.usageStart = 0;
-    this.usageEnd = 0;
-    this.hasUsage = false;
-    this.retryable = false;
-    this.errorReasonStart = 0;
-    this.errorReasonEnd = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -1523,7 +1453,7 @@ export class StepOutcomeReader extends Reader {
           this.resultJsonEnd = pos += n;
           break;
         }
-        case 2: {
+        case 4: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -1539,28 +1469,46 @@ export class StepOutcomeReader extends Reader {
           if (this.errorEnd !== 0) this.hasUnknown = true;
           this.errorStart = pos;
           this.errorEnd = pos += n;
+          this.hasError = true;
           break;
         }
-        case 3: {
+        case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.durationMs = this.durationMsLo = short >> 2;
-            this.durationMsHi = 0;
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.discard = b !== 0;
           } else {
             this.pos = pos;
             this.varint64();
-            this.durationMs = (this.hi | 0) * 4294967296 + this.lo;
-            this.durationMsLo = this.lo;
-            this.durationMsHi = this.hi;
+            this.discard = this.lo !== 0 || this.hi !== 0;
             pos = this.pos;
           }
           break;
         }
-        case 4: {
+        case 6: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const short = shortVarint(buf, pos, end);
+          if (short >= 0) {
+            pos += (short & 3) + 1;
+            this.retryAfterMs = this.retryAfterMsLo = short >> 2;
+            this.retryAfterMsHi = 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.retryAfterMs = (this.hi | 0) * 4294967296 + this.lo;
+            this.retryAfterMsLo = this.lo;
+            this.retryAfterMsHi = this.hi;
+            pos = this.pos;
+          }
+          this.hasRetryAfterMs = true;
+          break;
+        }
+        case 7: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -1579,40 +1527,6 @@ export class StepOutcomeReader extends Reader {
           this.hasUsage = true;
           break;
         }
-        case 5: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2) !== 0) this.hasUnknown = true;
-          seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.retryable = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.retryable = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.errorReasonEnd !== 0) this.hasUnknown = true;
-          this.errorReasonStart = pos;
-          this.errorReasonEnd = pos += n;
-          break;
-        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1621,39 +1535,42 @@ export class StepOutcomeReader extends Reader {
   }
 }
 
-/** Tags of corvo.v1.StepOutcome for the put functions. */
-export const StepOutcomeTag = {
-  resultJson: 10,
-  error: 18,
-  durationMs: 24,
-  usage: 34,
-  retryable: 40,
-  errorReason: 50,
+/** Tags of corvo.v1.StepFinish for the put functions. */
+export const StepFinishTag = {
+  name: 10,
+  run: 16,
+  resultJson: 26,
+  error: 34,
+  discard: 40,
+  retryAfterMs: 48,
+  usage: 58,
 } as const;
 
-/** What `encodeStepOutcome` writes. What is absent or zero is not written. */
-export interface StepOutcomeInit {
+/** What `encodeStepFinish` writes. What is absent or zero is not written. */
+export interface StepFinishInit {
+  name?: string | Uint8Array;
+  run?: number;
   resultJson?: string | Uint8Array;
   error?: string | Uint8Array;
-  durationMs?: number | bigint;
+  discard?: boolean;
+  retryAfterMs?: number | bigint;
   usage?: UsageReportInit;
-  retryable?: boolean;
-  errorReason?: string | Uint8Array;
 }
 
-let usageOfStepOutcome = 0;
-/** Writes the fields of corvo.v1.StepOutcome, without a length before them. */
-export function encodeStepOutcome(w: Writer, init: StepOutcomeInit): void {
-  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 10, init.resultJson);
-  if (init.error !== undefined && init.error.length > 0) putStringOrBytes(w, 18, init.error);
-  if (init.durationMs !== undefined && init.durationMs != 0) putInt64OrBigInt(w, 24, init.durationMs);
+let usageOfStepFinish = 0;
+/** Writes the fields of corvo.v1.StepFinish, without a length before them. */
+export function encodeStepFinish(w: Writer, init: StepFinishInit): void {
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 10, init.name);
+  if (init.run !== undefined && init.run !== 0) putUint32(w, 16, init.run);
+  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 26, init.resultJson);
+  if (init.error !== undefined) putStringOrBytes(w, 34, init.error);
+  if (init.discard !== undefined && init.discard) putBool(w, 40, init.discard);
+  if (init.retryAfterMs !== undefined) putInt64OrBigInt(w, 48, init.retryAfterMs);
   if (init.usage !== undefined) {
-    const at = beginMessage(w, 34, usageOfStepOutcome);
+    const at = beginMessage(w, 58, usageOfStepFinish);
     encodeUsageReport(w, init.usage);
-    usageOfStepOutcome = endMessage(w, at);
+    usageOfStepFinish = endMessage(w, at);
   }
-  if (init.retryable !== undefined && init.retryable) putBool(w, 40, init.retryable);
-  if (init.errorReason !== undefined && init.errorReason.length > 0) putStringOrBytes(w, 50, init.errorReason);
 }
 
 /** Reads corvo.v1.StepWait. */
@@ -1661,9 +1578,9 @@ export class StepWaitReader extends Reader {
   signalsCount = 0;
   signalsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   signalsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
-  stepsCount = 0;
-  stepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  stepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  childrenCount = 0;
+  childrenStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  childrenEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   questionStart = 0;
   questionEnd = 0;
   timeoutMs = -0;
@@ -1680,7 +1597,7 @@ export class StepWaitReader extends Reader {
     this.end = end;
     this.hasUnknown = false;
     this.signalsCount = 0;
-    this.stepsCount = 0;
+    this.childrenCount = 0;
     this.questionStart = 0;
     this.questionEnd = 0;
     this.timeoutMs = 0;
@@ -1741,13 +1658,13 @@ export class StepWaitReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          const i = this.stepsCount++;
-          if (i === this.stepsStart.length) {
-            this.stepsStart = grown(this.stepsStart);
-            this.stepsEnd = grown(this.stepsEnd);
+          const i = this.childrenCount++;
+          if (i === this.childrenStart.length) {
+            this.childrenStart = grown(this.childrenStart);
+            this.childrenEnd = grown(this.childrenEnd);
           }
-          this.stepsStart[i] = pos;
-          this.stepsEnd[i] = pos += n;
+          this.childrenStart[i] = pos;
+          this.childrenEnd[i] = pos += n;
           break;
         }
         case 3: {
@@ -1818,7 +1735,7 @@ export class StepWaitReader extends Reader {
 /** Tags of corvo.v1.StepWait for the put functions. */
 export const StepWaitTag = {
   signals: 10,
-  steps: 18,
+  children: 18,
   question: 26,
   timeoutMs: 32,
   deadline: 42,
@@ -1827,7 +1744,7 @@ export const StepWaitTag = {
 /** What `encodeStepWait` writes. What is absent or zero is not written. */
 export interface StepWaitInit {
   signals?: readonly (string | Uint8Array)[];
-  steps?: readonly (string | Uint8Array)[];
+  children?: readonly (string | Uint8Array)[];
   question?: string | Uint8Array;
   timeoutMs?: number | bigint;
   deadline?: TimestampInit;
@@ -1837,7 +1754,7 @@ let deadlineOfStepWait = 0;
 /** Writes the fields of corvo.v1.StepWait, without a length before them. */
 export function encodeStepWait(w: Writer, init: StepWaitInit): void {
   if (init.signals !== undefined) for (const one of init.signals) putStringOrBytes(w, 10, one);
-  if (init.steps !== undefined) for (const one of init.steps) putStringOrBytes(w, 18, one);
+  if (init.children !== undefined) for (const one of init.children) putStringOrBytes(w, 18, one);
   if (init.question !== undefined && init.question.length > 0) putStringOrBytes(w, 26, init.question);
   if (init.timeoutMs !== undefined) putInt64OrBigInt(w, 32, init.timeoutMs);
   if (init.deadline !== undefined) {
@@ -1847,134 +1764,8 @@ export function encodeStepWait(w: Writer, init: StepWaitInit): void {
   }
 }
 
-/** Reads corvo.v1.StepCall. */
-export class StepCallReader extends Reader {
-  jobStart = 0;
-  jobEnd = 0;
-  hasJob = false;
-  detached = false;
-  fingerprintStart = 0;
-  fingerprintEnd = 0;
-
-  read(buf: Uint8Array, start = 0, end = buf.length): this {
-    this.buf = buf;
-    this.start = start;
-    this.end = end;
-    this.hasUnknown = false;
-    this.jobStart = 0;
-    this.jobEnd = 0;
-    this.hasJob = false;
-    this.detached = false;
-    this.fingerprintStart = 0;
-    this.fingerprintEnd = 0;
-    let seen = 0;
-    let pos = start;
-    while (pos < end) {
-      let tag = buf[pos++];
-      if (tag > 127) {
-        const b = pos < end ? buf[pos] : 128;
-        if (b < 128) {
-          tag = (tag & 127) | (b << 7);
-          pos++;
-        } else {
-          this.pos = pos - 1;
-          tag = this.tag();
-          pos = this.pos;
-        }
-      }
-      switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.jobEnd !== 0) this.hasUnknown = true;
-          this.jobStart = pos;
-          this.jobEnd = pos += n;
-          this.hasJob = true;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.detached = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.detached = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 3: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.fingerprintEnd !== 0) this.hasUnknown = true;
-          this.fingerprintStart = pos;
-          this.fingerprintEnd = pos += n;
-          break;
-        }
-        default:
-          pos = this.unknown(tag, pos);
-      }
-    }
-    return this;
-  }
-}
-
-/** Tags of corvo.v1.StepCall for the put functions. */
-export const StepCallTag = {
-  job: 10,
-  detached: 16,
-  fingerprint: 26,
-} as const;
-
-/** What `encodeStepCall` writes. What is absent or zero is not written. */
-export interface StepCallInit {
-  job?: EnqueueRequestInit;
-  detached?: boolean;
-  fingerprint?: string | Uint8Array;
-}
-
-let jobOfStepCall = 0;
-/** Writes the fields of corvo.v1.StepCall, without a length before them. */
-export function encodeStepCall(w: Writer, init: StepCallInit): void {
-  if (init.job !== undefined) {
-    const at = beginMessage(w, 10, jobOfStepCall);
-    encodeEnqueueRequest(w, init.job);
-    jobOfStepCall = endMessage(w, at);
-  }
-  if (init.detached !== undefined && init.detached) putBool(w, 16, init.detached);
-  if (init.fingerprint !== undefined && init.fingerprint.length > 0) putStringOrBytes(w, 26, init.fingerprint);
-}
-
 /** Reads corvo.v1.Suspension. */
 export class SuspensionReader extends Reader {
-  stepsCount = 0;
-  stepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  stepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   count = -0;
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
@@ -1985,7 +1776,6 @@ export class SuspensionReader extends Reader {
     this.start = start;
     this.end = end;
     this.hasUnknown = false;
-    this.stepsCount = 0;
     this.count = 0;
     this.limitsCount = 0;
     let seen = 0;
@@ -2005,28 +1795,6 @@ export class SuspensionReader extends Reader {
       }
       if (tag < 128) {
       switch (tag >>> 3) {
-        case 1: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          const i = this.stepsCount++;
-          if (i === this.stepsStart.length) {
-            this.stepsStart = grown(this.stepsStart);
-            this.stepsEnd = grown(this.stepsEnd);
-          }
-          this.stepsStart[i] = pos;
-          this.stepsEnd[i] = pos += n;
-          break;
-        }
         case 2: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 1) !== 0) this.hasUnknown = true;
@@ -2080,14 +1848,12 @@ export class SuspensionReader extends Reader {
 
 /** Tags of corvo.v1.Suspension for the put functions. */
 export const SuspensionTag = {
-  steps: 10,
   count: 16,
   limits: 1122,
 } as const;
 
 /** What `encodeSuspension` writes. What is absent or zero is not written. */
 export interface SuspensionInit {
-  steps?: readonly (string | Uint8Array)[];
   count?: number;
   limits?: readonly LimitReportInit[];
 }
@@ -2095,7 +1861,6 @@ export interface SuspensionInit {
 let limitsOfSuspension = 0;
 /** Writes the fields of corvo.v1.Suspension, without a length before them. */
 export function encodeSuspension(w: Writer, init: SuspensionInit): void {
-  if (init.steps !== undefined) for (const one of init.steps) putStringOrBytes(w, 10, one);
   if (init.count !== undefined && init.count !== 0) putUint32(w, 16, init.count);
   if (init.limits !== undefined) {
     for (const one of init.limits) {
@@ -2113,17 +1878,20 @@ export class StepUpdateReader extends Reader {
   fence = -0;
   fenceLo = -0;
   fenceHi = -0;
-  stepsCount = 0;
-  stepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
-  stepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   cursorStart = 0;
   cursorEnd = 0;
+  finishCount = 0;
+  finishStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  finishEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  startCount = 0;
+  startStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  startEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   suspendStart = 0;
   suspendEnd = 0;
   hasSuspend = false;
-  hasRunningSteps = false;
+  parkStart = 0;
+  parkEnd = 0;
   furtherSteps = -0;
-  lateMs = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2135,15 +1903,16 @@ export class StepUpdateReader extends Reader {
     this.fence = 0;
     this.fenceLo = 0;
     this.fenceHi = 0;
-    this.stepsCount = 0;
     this.cursorStart = 0;
     this.cursorEnd = 0;
+    this.finishCount = 0;
+    this.startCount = 0;
     this.suspendStart = 0;
     this.suspendEnd = 0;
     this.hasSuspend = false;
-    this.hasRunningSteps = false;
+    this.parkStart = 0;
+    this.parkEnd = 0;
     this.furtherSteps = 0;
-    this.lateMs = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -2210,13 +1979,9 @@ export class StepUpdateReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          const i = this.stepsCount++;
-          if (i === this.stepsStart.length) {
-            this.stepsStart = grown(this.stepsStart);
-            this.stepsEnd = grown(this.stepsEnd);
-          }
-          this.stepsStart[i] = pos;
-          this.stepsEnd[i] = pos += n;
+          if (this.cursorEnd !== 0) this.hasUnknown = true;
+          this.cursorStart = pos;
+          this.cursorEnd = pos += n;
           break;
         }
         case 4: {
@@ -2232,12 +1997,38 @@ export class StepUpdateReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.cursorEnd !== 0) this.hasUnknown = true;
-          this.cursorStart = pos;
-          this.cursorEnd = pos += n;
+          const i = this.finishCount++;
+          if (i === this.finishStart.length) {
+            this.finishStart = grown(this.finishStart);
+            this.finishEnd = grown(this.finishEnd);
+          }
+          this.finishStart[i] = pos;
+          this.finishEnd[i] = pos += n;
           break;
         }
         case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.startCount++;
+          if (i === this.startStart.length) {
+            this.startStart = grown(this.startStart);
+            this.startEnd = grown(this.startEnd);
+          }
+          this.startStart[i] = pos;
+          this.startEnd[i] = pos += n;
+          break;
+        }
+        case 6: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -2256,26 +2047,28 @@ export class StepUpdateReader extends Reader {
           this.hasSuspend = true;
           break;
         }
-        case 6: {
+        case 7: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.parkEnd !== 0) this.hasUnknown = true;
+          this.parkStart = pos;
+          this.parkEnd = pos += n;
+          break;
+        }
+        case 8: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.hasRunningSteps = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.hasRunningSteps = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 7: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -2283,21 +2076,6 @@ export class StepUpdateReader extends Reader {
           } else {
             this.pos = pos;
             this.furtherSteps = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 8: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.lateMs = b;
-          } else {
-            this.pos = pos;
-            this.lateMs = this.varint32();
             pos = this.pos;
           }
           break;
@@ -2314,48 +2092,55 @@ export class StepUpdateReader extends Reader {
 export const StepUpdateTag = {
   jobId: 10,
   fence: 16,
-  steps: 26,
-  cursor: 34,
-  suspend: 42,
-  hasRunningSteps: 48,
-  furtherSteps: 56,
-  lateMs: 64,
+  cursor: 26,
+  finish: 34,
+  start: 42,
+  suspend: 50,
+  park: 58,
+  furtherSteps: 64,
 } as const;
 
 /** What `encodeStepUpdate` writes. What is absent or zero is not written. */
 export interface StepUpdateInit {
   jobId?: string | Uint8Array;
   fence?: number | bigint;
-  steps?: readonly StepWriteInit[];
   cursor?: string | Uint8Array;
+  finish?: readonly StepFinishInit[];
+  start?: readonly StepStartInit[];
   suspend?: SuspensionInit;
-  hasRunningSteps?: boolean;
+  park?: string | Uint8Array;
   furtherSteps?: number;
-  lateMs?: number;
 }
 
-let stepsOfStepUpdate = 0;
+let finishOfStepUpdate = 0;
+let startOfStepUpdate = 0;
 let suspendOfStepUpdate = 0;
 /** Writes the fields of corvo.v1.StepUpdate, without a length before them. */
 export function encodeStepUpdate(w: Writer, init: StepUpdateInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
   if (init.fence !== undefined && init.fence != 0) putInt64OrBigInt(w, 16, init.fence);
-  if (init.steps !== undefined) {
-    for (const one of init.steps) {
-      const at = beginMessage(w, 26, stepsOfStepUpdate);
-      encodeStepWrite(w, one);
-      stepsOfStepUpdate = endMessage(w, at);
+  if (init.cursor !== undefined && init.cursor.length > 0) putStringOrBytes(w, 26, init.cursor);
+  if (init.finish !== undefined) {
+    for (const one of init.finish) {
+      const at = beginMessage(w, 34, finishOfStepUpdate);
+      encodeStepFinish(w, one);
+      finishOfStepUpdate = endMessage(w, at);
     }
   }
-  if (init.cursor !== undefined && init.cursor.length > 0) putStringOrBytes(w, 34, init.cursor);
+  if (init.start !== undefined) {
+    for (const one of init.start) {
+      const at = beginMessage(w, 42, startOfStepUpdate);
+      encodeStepStart(w, one);
+      startOfStepUpdate = endMessage(w, at);
+    }
+  }
   if (init.suspend !== undefined) {
-    const at = beginMessage(w, 42, suspendOfStepUpdate);
+    const at = beginMessage(w, 50, suspendOfStepUpdate);
     encodeSuspension(w, init.suspend);
     suspendOfStepUpdate = endMessage(w, at);
   }
-  if (init.hasRunningSteps !== undefined && init.hasRunningSteps) putBool(w, 48, init.hasRunningSteps);
-  if (init.furtherSteps !== undefined && init.furtherSteps !== 0) putUint32(w, 56, init.furtherSteps);
-  if (init.lateMs !== undefined && init.lateMs !== 0) putUint32(w, 64, init.lateMs);
+  if (init.park !== undefined && init.park.length > 0) putStringOrBytes(w, 58, init.park);
+  if (init.furtherSteps !== undefined && init.furtherSteps !== 0) putUint32(w, 64, init.furtherSteps);
 }
 
 /** Reads corvo.v1.WriteStepsRequest. */
@@ -2468,48 +2253,36 @@ export function encodeWriteStepsRequest(w: Writer, init: WriteStepsRequestInit):
 
 /** Reads corvo.v1.StepUpdateResult. */
 export class StepUpdateResultReader extends Reader {
+  action = 0;
   errorStart = 0;
   errorEnd = 0;
   hasError = false;
-  stateStart = 0;
-  stateEnd = 0;
   stepsCount = 0;
   stepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   stepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   cursorStart = 0;
   cursorEnd = 0;
-  version = -0;
   hasMore = false;
-  attemptsLeft = 0;
+  runCount = 0;
+  runStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  runEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
   retryAfterMs = -0;
-  action = 0;
-  cancelling = false;
-  lingerMs = -0;
-  stopReasonStart = 0;
-  stopReasonEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
     this.start = start;
     this.end = end;
     this.hasUnknown = false;
+    this.action = 0;
     this.errorStart = 0;
     this.errorEnd = 0;
     this.hasError = false;
-    this.stateStart = 0;
-    this.stateEnd = 0;
     this.stepsCount = 0;
     this.cursorStart = 0;
     this.cursorEnd = 0;
-    this.version = 0;
     this.hasMore = false;
-    this.attemptsLeft = 0;
+    this.runCount = 0;
     this.retryAfterMs = 0;
-    this.action = 0;
-    this.cancelling = false;
-    this.lingerMs = 0;
-    this.stopReasonStart = 0;
-    this.stopReasonEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -2527,6 +2300,21 @@ export class StepUpdateResultReader extends Reader {
       }
       switch (tag >>> 3) {
         case 1: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.action = b;
+          } else {
+            this.pos = pos;
+            this.action = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 2: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -2543,24 +2331,6 @@ export class StepUpdateResultReader extends Reader {
           this.errorStart = pos;
           this.errorEnd = pos += n;
           this.hasError = true;
-          break;
-        }
-        case 2: {
-          if ((tag & 7) !== 2) this.odd(tag, pos);
-          let n = pos < end ? buf[pos] : 255;
-          if (n < 128) pos++;
-          else if (pos + 1 < end && buf[pos + 1] < 128) {
-            n = (n & 127) | (buf[pos + 1] << 7);
-            pos += 2;
-          } else {
-            this.pos = pos;
-            n = this.varint32();
-            pos = this.pos;
-          }
-          if (n > end - pos) truncated(pos);
-          if (this.stateEnd !== 0) this.hasUnknown = true;
-          this.stateStart = pos;
-          this.stateEnd = pos += n;
           break;
         }
         case 3: {
@@ -2605,21 +2375,6 @@ export class StepUpdateResultReader extends Reader {
         }
         case 5: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1) !== 0) this.hasUnknown = true;
-          seen |= 1;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.version = b;
-          } else {
-            this.pos = pos;
-            this.version = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 6: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
           seen |= 2;
           const b = pos < end ? buf[pos] : 255;
@@ -2634,83 +2389,7 @@ export class StepUpdateResultReader extends Reader {
           }
           break;
         }
-        case 7: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 4) !== 0) this.hasUnknown = true;
-          seen |= 4;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.attemptsLeft = b;
-          } else {
-            this.pos = pos;
-            this.attemptsLeft = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 8: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 8) !== 0) this.hasUnknown = true;
-          seen |= 8;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.retryAfterMs = b;
-          } else {
-            this.pos = pos;
-            this.retryAfterMs = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 9: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 16) !== 0) this.hasUnknown = true;
-          seen |= 16;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.action = b;
-          } else {
-            this.pos = pos;
-            this.action = this.varint32() | 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 10: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 32) !== 0) this.hasUnknown = true;
-          seen |= 32;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.cancelling = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.cancelling = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
-        case 11: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 64) !== 0) this.hasUnknown = true;
-          seen |= 64;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.lingerMs = b;
-          } else {
-            this.pos = pos;
-            this.lingerMs = this.varint32();
-            pos = this.pos;
-          }
-          break;
-        }
-        case 12: {
+        case 6: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -2723,9 +2402,28 @@ export class StepUpdateResultReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.stopReasonEnd !== 0) this.hasUnknown = true;
-          this.stopReasonStart = pos;
-          this.stopReasonEnd = pos += n;
+          const i = this.runCount++;
+          if (i === this.runStart.length) {
+            this.runStart = grown(this.runStart);
+            this.runEnd = grown(this.runEnd);
+          }
+          this.runStart[i] = pos;
+          this.runEnd[i] = pos += n;
+          break;
+        }
+        case 7: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.retryAfterMs = b;
+          } else {
+            this.pos = pos;
+            this.retryAfterMs = this.varint32();
+            pos = this.pos;
+          }
           break;
         }
         default:
@@ -2738,46 +2436,36 @@ export class StepUpdateResultReader extends Reader {
 
 /** Tags of corvo.v1.StepUpdateResult for the put functions. */
 export const StepUpdateResultTag = {
-  error: 10,
-  state: 18,
+  action: 8,
+  error: 18,
   steps: 26,
   cursor: 34,
-  version: 40,
-  hasMore: 48,
-  attemptsLeft: 56,
-  retryAfterMs: 64,
-  action: 72,
-  cancelling: 80,
-  lingerMs: 88,
-  stopReason: 98,
+  hasMore: 40,
+  run: 50,
+  retryAfterMs: 56,
 } as const;
 
 /** What `encodeStepUpdateResult` writes. What is absent or zero is not written. */
 export interface StepUpdateResultInit {
+  action?: number;
   error?: FrameErrorInit;
-  state?: string | Uint8Array;
   steps?: readonly StepRecordInit[];
   cursor?: string | Uint8Array;
-  version?: number;
   hasMore?: boolean;
-  attemptsLeft?: number;
+  run?: readonly (string | Uint8Array)[];
   retryAfterMs?: number;
-  action?: number;
-  cancelling?: boolean;
-  lingerMs?: number;
-  stopReason?: string | Uint8Array;
 }
 
 let errorOfStepUpdateResult = 0;
 let stepsOfStepUpdateResult = 0;
 /** Writes the fields of corvo.v1.StepUpdateResult, without a length before them. */
 export function encodeStepUpdateResult(w: Writer, init: StepUpdateResultInit): void {
+  if (init.action !== undefined && init.action !== 0) putInt32(w, 8, init.action);
   if (init.error !== undefined) {
-    const at = beginMessage(w, 10, errorOfStepUpdateResult);
+    const at = beginMessage(w, 18, errorOfStepUpdateResult);
     encodeFrameError(w, init.error);
     errorOfStepUpdateResult = endMessage(w, at);
   }
-  if (init.state !== undefined && init.state.length > 0) putStringOrBytes(w, 18, init.state);
   if (init.steps !== undefined) {
     for (const one of init.steps) {
       const at = beginMessage(w, 26, stepsOfStepUpdateResult);
@@ -2786,14 +2474,9 @@ export function encodeStepUpdateResult(w: Writer, init: StepUpdateResultInit): v
     }
   }
   if (init.cursor !== undefined && init.cursor.length > 0) putStringOrBytes(w, 34, init.cursor);
-  if (init.version !== undefined && init.version !== 0) putUint32(w, 40, init.version);
-  if (init.hasMore !== undefined && init.hasMore) putBool(w, 48, init.hasMore);
-  if (init.attemptsLeft !== undefined && init.attemptsLeft !== 0) putInt32(w, 56, init.attemptsLeft);
-  if (init.retryAfterMs !== undefined && init.retryAfterMs !== 0) putUint32(w, 64, init.retryAfterMs);
-  if (init.action !== undefined && init.action !== 0) putInt32(w, 72, init.action);
-  if (init.cancelling !== undefined && init.cancelling) putBool(w, 80, init.cancelling);
-  if (init.lingerMs !== undefined && init.lingerMs !== 0) putUint32(w, 88, init.lingerMs);
-  if (init.stopReason !== undefined && init.stopReason.length > 0) putStringOrBytes(w, 98, init.stopReason);
+  if (init.hasMore !== undefined && init.hasMore) putBool(w, 40, init.hasMore);
+  if (init.run !== undefined) for (const one of init.run) putStringOrBytes(w, 50, one);
+  if (init.retryAfterMs !== undefined && init.retryAfterMs !== 0) putUint32(w, 56, init.retryAfterMs);
 }
 
 /** Reads corvo.v1.WriteStepsResponse. */

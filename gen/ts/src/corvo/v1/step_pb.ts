@@ -9,7 +9,7 @@ import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf
 import { file_corvo_options_v1_options } from "../options/v1/options_pb.js";
 import type { LimitReport } from "./flow_pb.js";
 import { file_corvo_v1_flow } from "./flow_pb.js";
-import type { EnqueueRequest, FrameError, UsageReport } from "./worker_pb.js";
+import type { EnqueueRequest, FailureReason, FrameError, UsageReport } from "./worker_pb.js";
 import { file_corvo_v1_worker } from "./worker_pb.js";
 import { file_google_api_annotations } from "../../google/api/annotations_pb.js";
 import type { Timestamp } from "@bufbuild/protobuf/wkt";
@@ -20,7 +20,49 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/step.proto.
  */
 export const file_corvo_v1_step: GenFile = /*@__PURE__*/
-  fileDesc("ChNjb3J2by92MS9zdGVwLnByb3RvEghjb3J2by52MSK4CAoKU3RlcFJlY29yZBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIbCgtyZXN1bHRfanNvbhgEIAEoCUIGirUYAggBEg0KBWVycm9yGAUgASgJEhQKDGVycm9yX3JlYXNvbhgGIAEoCRIVCg1hZnRlcl92ZXJzaW9uGAcgASgNEhcKD2NyZWF0ZWRfdmVyc2lvbhgIIAEoDRIYChBmaW5pc2hlZF92ZXJzaW9uGAkgASgNEi4KCnN0YXJ0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2ZpbmlzaGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIPCgdhdHRlbXB0GAwgASgFEg8KB3NpZ25hbHMYDSADKAkSDQoFc3RlcHMYDiADKAkSEAoIcXVlc3Rpb24YDyABKAkSLAoIZGVhZGxpbmUYECABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEiYKB3RyaWdnZXIYESABKA4yFS5jb3J2by52MS5XYWl0VHJpZ2dlchIUCgx0cmlnZ2VyX25hbWUYEiABKAkSEAoIYXBwcm92ZWQYEyABKAgSDQoFYWN0b3IYFCABKAkSDAoEbm90ZRgVIAEoCRIUCgxjaGlsZF9qb2JfaWQYFiABKAkSEAoIZGV0YWNoZWQYFyABKAgSJAoFdXNhZ2UYGCABKAsyFS5jb3J2by52MS5Vc2FnZVJlcG9ydBIUCgxyZXNlcnZlZF91c2QYGSABKAESFgoOY29zdF9lc3RpbWF0ZWQYGiABKAgSFwoHaG9sZF9pZBgbIAEoCUIGirUYAkABEhcKD2hhbmRsZWRfdmVyc2lvbhgeIAEoDRIYChByZWNlaXZlZF92ZXJzaW9uGB8gASgNEhMKC2ZpbmdlcnByaW50GCAgASgJEhAKCGZhaWx1cmVzGCEgASgNEhQKDG1heF9hdHRlbXB0cxgiIAEoDRIQCghpbnNlcnRlZBgjIAEoCBIXCg9za2lwcGVkX3NpZ25hbHMYJCABKA0SFQoNdW5jYW5jZWxsYWJsZRglIAEoCBIdChVjaGlsZF91bmRvX3VuZmluaXNoZWQYJiABKAgSEAoIdW5kb19rZXkYJyABKAkSFAoMdW5kb192ZXJzaW9uGCggASgNEhcKD2Jsb2Nrc19yb2xsYmFjaxgpIAEoCBIdChVjaGlsZF9jaGVja2VkX3ZlcnNpb24YKiABKA0SFwoPY2hpbGRfaGFzX3VuZG9zGCsgASgIEhQKDGNoaWxkX3VuZG9uZRgtIAEoCCKyAwoJU3RlcFdyaXRlEhcKBG5hbWUYASABKAlCCYq1GAVYAWD/ARIVCg1hZnRlcl92ZXJzaW9uGAIgASgNEiIKA3J1bhgDIAEoCzIVLmNvcnZvLnYxLlN0ZXBPdXRjb21lEiAKBHdhaXQYBCABKAsyEi5jb3J2by52MS5TdGVwV2FpdBIgCgRjYWxsGAUgASgLMhIuY29ydm8udjEuU3RlcENhbGwSKwoLcmVzZXJ2ZV91c2QYBiABKAFCFoq1GBJxAAAAAAAAAAB5AAAAAICELkESJQoGc2V0dGxlGAcgASgLMhUuY29ydm8udjEuVXNhZ2VSZXBvcnQSDwoHaGFuZGxlZBgKIAEoCBINCgViZWdpbhgLIAEoCBIOCgZjYW5jZWwYDCABKAgSIAoLc2tpcF9zaWduYWwYDSABKAlCC4q1GAe4AQHQAYAIEiMKDG1heF9hdHRlbXB0cxgOIAEoDUINirUYCXkAAAAAAECPQBIQCghpbnNlcnRlZBgPIAEoCBIVCg11bmNhbmNlbGxhYmxlGBAgASgIEhkKCHVuZG9fa2V5GBEgASgJQgeKtRgDYIAEIosCCgtTdGVwT3V0Y29tZRIgCgtyZXN1bHRfanNvbhgBIAEoCUILirUYBwgBOAHIAQESGgoFZXJyb3IYAiABKAlCC4q1GAe4AQHQAYAgEi8KC2R1cmF0aW9uX21zGAMgASgDQhqKtRgWMgJtc3EAAAAAAAAAAHkAAAAgXnMdQhIkCgV1c2FnZRgEIAEoCzIVLmNvcnZvLnYxLlVzYWdlUmVwb3J0EhEKCXJldHJ5YWJsZRgFIAEoCBJUCgxlcnJvcl9yZWFzb24YBiABKAlCPoq1GDqKAQlUSU1FRF9PVVSKAQlUT09fTEFSR0WKAQxJTlZBTElEX0pTT06KARBCUkFOQ0hfQUJBTkRPTkVEItsBCghTdGVwV2FpdBIfCgdzaWduYWxzGAEgAygJQg6KtRgKaGSiAQVYAWD/ARIeCgVzdGVwcxgCIAMoCUIPirUYC2joB6IBBVgBYP8BEhwKCHF1ZXN0aW9uGAMgASgJQgqKtRgGYIAguAEBEjMKCnRpbWVvdXRfbXMYBCABKANCGoq1GBYyAm1zcQAAAAAAAAAAeQAAACBecx1CSACIAQESLAoIZGVhZGxpbmUYBSABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wQg0KC190aW1lb3V0X21zImAKCFN0ZXBDYWxsEiUKA2pvYhgBIAEoCzIYLmNvcnZvLnYxLkVucXVldWVSZXF1ZXN0EhAKCGRldGFjaGVkGAIgASgIEhsKC2ZpbmdlcnByaW50GAMgASgJQgaKtRgCYEAifgoKU3VzcGVuc2lvbhIgCgVzdGVwcxgBIAMoCUIRirUYDVgBaJBOogEFWAFg/wESHAoFY291bnQYAiABKA1CDYq1GAl5AAAAAACIw0ASMAoGbGltaXRzGIwBIAMoCzIVLmNvcnZvLnYxLkxpbWl0UmVwb3J0QgiKtRgEUAFoBCLtAQoKU3RlcFVwZGF0ZRIWCgZqb2JfaWQYASABKAlCBoq1GAJYARINCgVmZW5jZRgCIAEoBBIrCgVzdGVwcxgDIAMoCzITLmNvcnZvLnYxLlN0ZXBXcml0ZUIHirUYA2iQThIXCgZjdXJzb3IYBCABKAlCB4q1GANggAESJQoHc3VzcGVuZBgFIAEoCzIULmNvcnZvLnYxLlN1c3BlbnNpb24SGQoRaGFzX3J1bm5pbmdfc3RlcHMYBiABKAgSFQoNZnVydGhlcl9zdGVwcxgHIAEoDRIZCgdsYXRlX21zGAggASgNQgiKtRgEMgJtcyJnChFXcml0ZVN0ZXBzUmVxdWVzdBIyCgd1cGRhdGVzGAEgAygLMhQuY29ydm8udjEuU3RlcFVwZGF0ZUILirUYB1ABWAFo6AcSFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASLDAgoQU3RlcFVwZGF0ZVJlc3VsdBIjCgVlcnJvchgBIAEoCzIULmNvcnZvLnYxLkZyYW1lRXJyb3ISDQoFc3RhdGUYAiABKAkSIwoFc3RlcHMYAyADKAsyFC5jb3J2by52MS5TdGVwUmVjb3JkEg4KBmN1cnNvchgEIAEoCRIPCgd2ZXJzaW9uGAUgASgNEhAKCGhhc19tb3JlGAYgASgIEhUKDWF0dGVtcHRzX2xlZnQYByABKAUSIAoOcmV0cnlfYWZ0ZXJfbXMYCCABKA1CCIq1GAQyAm1zEiQKBmFjdGlvbhgJIAEoDjIULmNvcnZvLnYxLlN0ZXBBY3Rpb24SEgoKY2FuY2VsbGluZxgKIAEoCBIbCglsaW5nZXJfbXMYCyABKA1CCIq1GAQyAm1zEhMKC3N0b3BfcmVhc29uGAwgASgJIlEKEldyaXRlU3RlcHNSZXNwb25zZRIzCgdyZXN1bHRzGAEgAygLMhouY29ydm8udjEuU3RlcFVwZGF0ZVJlc3VsdEIGirUYAhgBOgaatRgCCAEiWgoQTGlzdFN0ZXBzUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIXCgZjdXJzb3IYAiABKAlCB4q1GANggAESEgoJbWluX2luZGV4GL8BIAEoBCJ1CgxVbnJlYWRTaWduYWwSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhoKCnZhbHVlX2pzb24YAiABKAlCBoq1GAIIARIrCgdzZW50X2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcDoGmrUYAggBIsECChFMaXN0U3RlcHNSZXNwb25zZRIrCgVzdGVwcxgBIAMoCzIULmNvcnZvLnYxLlN0ZXBSZWNvcmRCBoq1GAIYARIOCgZjdXJzb3IYAiABKAkSDwoHdmVyc2lvbhgDIAEoDRIQCghoYXNfbW9yZRgEIAEoCBIRCglyZXN0YXJ0ZWQYBSABKAgSLgoOdW5yZWFkX3NpZ25hbHMYBiADKAsyFi5jb3J2by52MS5VbnJlYWRTaWduYWwSQQoLZ2VuZXJhdGlvbnMYByADKAsyLC5jb3J2by52MS5MaXN0U3RlcHNSZXNwb25zZS5HZW5lcmF0aW9uc0VudHJ5EhIKCWxvZ19pbmRleBjAASABKAQaMgoQR2VuZXJhdGlvbnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKA06AjgBIpcBChNQcmV2aWV3UmV0cnlSZXF1ZXN0EhkKBmpvYl9pZBgBIAEoCUIJirUYBVgB8AIBEhoKCWZyb21fc3RlcBgCIAEoCUIHirUYA2D/ARISCgpmcm9tX3N0YXJ0GAMgASgIEhIKCmtlZXBfc3RlcHMYBCABKAgSDQoFZm9yY2UYBSABKAgSEgoJbWluX2luZGV4GL8BIAEoBCKMAQoNUHJldmlld2VkU3RlcBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIPCgduZXdfa2V5GAQgASgIIqABChRQcmV2aWV3UmV0cnlSZXNwb25zZRI3Cg5yZXBlYXRlZF9zdGVwcxgBIAMoCzIXLmNvcnZvLnYxLlByZXZpZXdlZFN0ZXBCBoq1GAIYARIzCgprZXB0X3N0ZXBzGAIgAygLMhcuY29ydm8udjEuUHJldmlld2VkU3RlcEIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLrAQoQU2lnbmFsSm9iUmVxdWVzdBIXCgZqb2JfaWQYASABKAlCB4q1GAPwAgESFgoFcXVldWUYAiABKAlCB4q1GANg/wESGwoKdW5pcXVlX2tleRgDIAEoCUIHirUYA2D/ARIXCgRuYW1lGAQgASgJQgmKtRgFWAFg/wESHwoKdmFsdWVfanNvbhgFIAEoCUILirUYBwgBOAHIAQESGgoKZnJvbV90b2tlbhgGIAEoCEIGirUYAiABEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiOQoRU2lnbmFsSm9iUmVzcG9uc2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESDAoEc3RlcBgCIAEoCSJ/ChREZWxldGVTaWduYWxzUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIXCgRuYW1lGAIgASgJQgmKtRgFWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJKChVEZWxldGVTaWduYWxzUmVzcG9uc2USFwoHZGVsZXRlZBgBIAEoDUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkqkAEKCFN0ZXBLaW5kEhkKFVNURVBfS0lORF9VTlNQRUNJRklFRBAAEhEKDVNURVBfS0lORF9SVU4QARISCg5TVEVQX0tJTkRfV0FJVBACEhIKDlNURVBfS0lORF9DQUxMEAMSFgoSU1RFUF9LSU5EX1FVRVNUSU9OEAQSFgoSU1RFUF9LSU5EX1JPTExCQUNLEAUqhwEKCVN0ZXBTdGF0ZRIaChZTVEVQX1NUQVRFX1VOU1BFQ0lGSUVEEAASEwoPU1RFUF9TVEFURV9PUEVOEAESGAoUU1RFUF9TVEFURV9DT01QTEVURUQQAhIVChFTVEVQX1NUQVRFX0ZBSUxFRBADEhgKFFNURVBfU1RBVEVfQ0FOQ0VMTEVEEAQqjgEKC1dhaXRUcmlnZ2VyEhwKGFdBSVRfVFJJR0dFUl9VTlNQRUNJRklFRBAAEhcKE1dBSVRfVFJJR0dFUl9TSUdOQUwQARIVChFXQUlUX1RSSUdHRVJfU1RFUBACEhcKE1dBSVRfVFJJR0dFUl9BTlNXRVIQAxIYChRXQUlUX1RSSUdHRVJfVElNRU9VVBAEKtoBCgpTdGVwQWN0aW9uEhsKF1NURVBfQUNUSU9OX1VOU1BFQ0lGSUVEEAASFgoSU1RFUF9BQ1RJT05fUkVTRU5EEAESFgoSU1RFUF9BQ1RJT05fU05PT1pFEAISFAoQU1RFUF9BQ1RJT05fRkFJTBADEhcKE1NURVBfQUNUSU9OX0RJU0NBUkQQBBIaChZTVEVQX0FDVElPTl9MRUFTRV9MT1NUEAUSGQoVU1RFUF9BQ1RJT05fRkFJTF9TVEVQEAYSGQoVU1RFUF9BQ1RJT05fU1VTUEVOREVEEAcykAYKC1N0ZXBTZXJ2aWNlEpYBCgpXcml0ZVN0ZXBzEhsuY29ydm8udjEuV3JpdGVTdGVwc1JlcXVlc3QaHC5jb3J2by52MS5Xcml0ZVN0ZXBzUmVzcG9uc2UiTZK1GAwyClNURVBfRVJST1KitRgbCgVzdGVwcxIFd3JpdGUYBSADKgd1cGRhdGVzqrUYAghvgtPkkwISOgEqIg0vYXBpL3YxL3N0ZXBzEoABCglMaXN0U3RlcHMSGi5jb3J2by52MS5MaXN0U3RlcHNSZXF1ZXN0GhsuY29ydm8udjEuTGlzdFN0ZXBzUmVzcG9uc2UiOpACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIdEhsvYXBpL3YxL2pvYnMve2pvYl9pZH0vc3RlcHMSkQEKDFByZXZpZXdSZXRyeRIdLmNvcnZvLnYxLlByZXZpZXdSZXRyeVJlcXVlc3QaHi5jb3J2by52MS5QcmV2aWV3UmV0cnlSZXNwb25zZSJCkAIBorUYEAoEam9icxIEcmVhZBgEIAOC0+STAiUSIy9hcGkvdjEvam9icy97am9iX2lkfS9yZXRyeS1wcmV2aWV3EpwBCglTaWduYWxKb2ISGi5jb3J2by52MS5TaWduYWxKb2JSZXF1ZXN0GhsuY29ydm8udjEuU2lnbmFsSm9iUmVzcG9uc2UiVpK1GBAyDFNJR05BTF9FUlJPUmABorUYFAoHc2lnbmFscxIFd3JpdGUYBSADqrUYDAhwEgZzaWduYWwgAYLT5JMCFDoBKiIPL2FwaS92MS9zaWduYWxzErEBCg1EZWxldGVTaWduYWxzEh4uY29ydm8udjEuRGVsZXRlU2lnbmFsc1JlcXVlc3QaHy5jb3J2by52MS5EZWxldGVTaWduYWxzUmVzcG9uc2UiX5K1GA4yDFNJR05BTF9FUlJPUqK1GBIKBGpvYnMSBmRlbGV0ZRgGIAOqtRgECHggAYLT5JMCKToBKiIkL2FwaS92MS9qb2JzL3tqb2JfaWR9L2RlbGV0ZS1zaWduYWxzQilaJ2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vdjE7Y29ydm92MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChNjb3J2by92MS9zdGVwLnByb3RvEghjb3J2by52MSJzCghTdGVwVW5kbxIUCgRzdGVwGAEgASgJQgaKtRgCGAESFQoFcXVldWUYAiABKAlCBoq1GAIYARIqCgVzdGF0ZRgDIAEoDjITLmNvcnZvLnYxLlVuZG9TdGF0ZUIGirUYAhgBEg4KBmpvYl9pZBgEIAEoCSLLBgoKU3RlcFJlY29yZBIUCgRuYW1lGAEgASgJQgaKtRgCGAESKAoEa2luZBgCIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kQgaKtRgCGAESKgoFc3RhdGUYAyABKA4yEy5jb3J2by52MS5TdGVwU3RhdGVCBoq1GAIYARIbCgtyZXN1bHRfanNvbhgEIAEoCUIGirUYAggBEg0KBWVycm9yGAUgASgJEicKBnJlYXNvbhgGIAEoDjIXLmNvcnZvLnYxLkZhaWx1cmVSZWFzb24SDgoGYnJhbmNoGAcgASgJEhcKD2NyZWF0ZWRfdmVyc2lvbhgIIAEoDRIYChBmaW5pc2hlZF92ZXJzaW9uGAkgASgNEi4KCnN0YXJ0ZWRfYXQYCiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEi8KC2ZpbmlzaGVkX2F0GAsgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBILCgNrZXkYDCABKAkSDwoHc2lnbmFscxgNIAMoCRIQCghjaGlsZHJlbhgOIAMoCRIQCghxdWVzdGlvbhgPIAEoCRIsCghkZWFkbGluZRgQIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGc2lnbmFsGBEgASgJEg0KBWNoaWxkGBIgASgJEg0KBWFjdG9yGBQgASgJEgwKBG5vdGUYFSABKAkSFAoMY2hpbGRfam9iX2lkGBYgASgJEhAKCGRldGFjaGVkGBcgASgIEiQKBXVzYWdlGBggASgLMhUuY29ydm8udjEuVXNhZ2VSZXBvcnQSFAoMcmVzZXJ2ZWRfdXNkGBkgASgBEhYKDmNvc3RfZXN0aW1hdGVkGBogASgIEhcKB2hvbGRfaWQYGyABKAlCBoq1GAJAARITCgtmaW5nZXJwcmludBgcIAEoCRIQCghmYWlsdXJlcxgdIAEoDRIUCgxtYXhfYXR0ZW1wdHMYHiABKA0SDAoEcnVucxgfIAEoDRITCgtjb25jdXJyZW5jeRggIAEoDRIUCgxpcnJldmVyc2libGUYISABKAgSIQoFdW5kb3MYIiADKAsyEi5jb3J2by52MS5TdGVwVW5kbyL+AgoJU3RlcFN0YXJ0EhcKBG5hbWUYASABKAlCCYq1GAVYAWD/ARIXCgZicmFuY2gYAiABKAlCB4q1GANg/wESIAoEa2luZBgDIAEoDjISLmNvcnZvLnYxLlN0ZXBLaW5kEhsKC2ZpbmdlcnByaW50GAQgASgJQgaKtRgCYEASIwoMbWF4X2F0dGVtcHRzGAUgASgNQg2KtRgJeQAAAAAAQI9AEisKC3Jlc2VydmVfdXNkGAYgASgBQhaKtRgScQAAAAAAAAAAeQAAAACAhC5BEiYKBHVuZG8YByABKAsyGC5jb3J2by52MS5FbnF1ZXVlUmVxdWVzdBIUCgxpcnJldmVyc2libGUYCCABKAgSIAoEd2FpdBgJIAEoCzISLmNvcnZvLnYxLlN0ZXBXYWl0EicKBWNoaWxkGAogASgLMhguY29ydm8udjEuRW5xdWV1ZVJlcXVlc3QSEAoIZGV0YWNoZWQYCyABKAgSEwoLY29uY3VycmVuY3kYDCABKA0iggIKClN0ZXBGaW5pc2gSFwoEbmFtZRgBIAEoCUIJirUYBVgBYP8BEgsKA3J1bhgCIAEoDRIgCgtyZXN1bHRfanNvbhgDIAEoCUILirUYBwgBOAHIAQESHwoFZXJyb3IYBCABKAlCC4q1GAe4AQHQAYAgSACIAQESDwoHZGlzY2FyZBgFIAEoCBI3Cg5yZXRyeV9hZnRlcl9tcxgGIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAIF5zHUJIAYgBARIkCgV1c2FnZRgHIAEoCzIVLmNvcnZvLnYxLlVzYWdlUmVwb3J0QggKBl9lcnJvckIRCg9fcmV0cnlfYWZ0ZXJfbXMi3gEKCFN0ZXBXYWl0Eh8KB3NpZ25hbHMYASADKAlCDoq1GApoZKIBBVgBYP8BEiEKCGNoaWxkcmVuGAIgAygJQg+KtRgLaOgHogEFWAFg/wESHAoIcXVlc3Rpb24YAyABKAlCCoq1GAZggCC4AQESMwoKdGltZW91dF9tcxgEIAEoA0IairUYFjICbXNxAAAAAAAAAAB5AAAAIF5zHUJIAIgBARIsCghkZWFkbGluZRgFIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXBCDQoLX3RpbWVvdXRfbXMiXAoKU3VzcGVuc2lvbhIcCgVjb3VudBgCIAEoDUINirUYCXkAAAAAAIjDQBIwCgZsaW1pdHMYjAEgAygLMhUuY29ydm8udjEuTGltaXRSZXBvcnRCCIq1GARQAWgEIoECCgpTdGVwVXBkYXRlEhYKBmpvYl9pZBgBIAEoCUIGirUYAlgBEg0KBWZlbmNlGAIgASgEEhcKBmN1cnNvchgDIAEoCUIHirUYA2CAARItCgZmaW5pc2gYBCADKAsyFC5jb3J2by52MS5TdGVwRmluaXNoQgeKtRgDaJBOEisKBXN0YXJ0GAUgAygLMhMuY29ydm8udjEuU3RlcFN0YXJ0QgeKtRgDaJBOEiUKB3N1c3BlbmQYBiABKAsyFC5jb3J2by52MS5TdXNwZW5zaW9uEhkKBHBhcmsYByABKAlCC4q1GAe4AQHQAYAgEhUKDWZ1cnRoZXJfc3RlcHMYCCABKA0iZwoRV3JpdGVTdGVwc1JlcXVlc3QSMgoHdXBkYXRlcxgBIAMoCzIULmNvcnZvLnYxLlN0ZXBVcGRhdGVCC4q1GAdQAVgBaOgHEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEi0wEKEFN0ZXBVcGRhdGVSZXN1bHQSJAoGYWN0aW9uGAEgASgOMhQuY29ydm8udjEuU3RlcEFjdGlvbhIjCgVlcnJvchgCIAEoCzIULmNvcnZvLnYxLkZyYW1lRXJyb3ISIwoFc3RlcHMYAyADKAsyFC5jb3J2by52MS5TdGVwUmVjb3JkEg4KBmN1cnNvchgEIAEoCRIQCghoYXNfbW9yZRgFIAEoCBILCgNydW4YBiADKAkSIAoOcmV0cnlfYWZ0ZXJfbXMYByABKA1CCIq1GAQyAm1zIlEKEldyaXRlU3RlcHNSZXNwb25zZRIzCgdyZXN1bHRzGAEgAygLMhouY29ydm8udjEuU3RlcFVwZGF0ZVJlc3VsdEIGirUYAhgBOgaatRgCCAEiWgoQTGlzdFN0ZXBzUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIXCgZjdXJzb3IYAiABKAlCB4q1GANggAESEgoJbWluX2luZGV4GL8BIAEoBCJ1CgxVbnJlYWRTaWduYWwSFAoEbmFtZRgBIAEoCUIGirUYAhgBEhoKCnZhbHVlX2pzb24YAiABKAlCBoq1GAIIARIrCgdzZW50X2F0GAMgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcDoGmrUYAggBIrkBChFMaXN0U3RlcHNSZXNwb25zZRIrCgVzdGVwcxgBIAMoCzIULmNvcnZvLnYxLlN0ZXBSZWNvcmRCBoq1GAIYARIOCgZjdXJzb3IYAiABKAkSEAoIaGFzX21vcmUYBCABKAgSEQoJcmVzdGFydGVkGAUgASgIEi4KDnVucmVhZF9zaWduYWxzGAYgAygLMhYuY29ydm8udjEuVW5yZWFkU2lnbmFsEhIKCWxvZ19pbmRleBjAASABKAQicAoTUHJldmlld1JldHJ5UmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIOCgZhc19uZXcYAiABKAgSGgoJZnJvbV9zdGVwGAMgASgJQgeKtRgDYP8BEhIKCW1pbl9pbmRleBi/ASABKAQiiwEKDVByZXZpZXdlZFN0ZXASFAoEbmFtZRgBIAEoCUIGirUYAhgBEigKBGtpbmQYAiABKA4yEi5jb3J2by52MS5TdGVwS2luZEIGirUYAhgBEioKBXN0YXRlGAMgASgOMhMuY29ydm8udjEuU3RlcFN0YXRlQgaKtRgCGAESDgoGdW5kb25lGAQgASgIIqABChRQcmV2aWV3UmV0cnlSZXNwb25zZRI3Cg5yZXBlYXRlZF9zdGVwcxgBIAMoCzIXLmNvcnZvLnYxLlByZXZpZXdlZFN0ZXBCBoq1GAIYARIzCgprZXB0X3N0ZXBzGAIgAygLMhcuY29ydm8udjEuUHJldmlld2VkU3RlcEIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASLrAQoQU2lnbmFsSm9iUmVxdWVzdBIXCgZqb2JfaWQYASABKAlCB4q1GAPwAgESFgoFcXVldWUYAiABKAlCB4q1GANg/wESGwoKdW5pcXVlX2tleRgDIAEoCUIHirUYA2D/ARIXCgRuYW1lGAQgASgJQgmKtRgFWAFg/wESHwoKdmFsdWVfanNvbhgFIAEoCUILirUYBwgBOAHIAQESGgoKZnJvbV90b2tlbhgGIAEoCEIGirUYAiABEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiOQoRU2lnbmFsSm9iUmVzcG9uc2USFgoGam9iX2lkGAEgASgJQgaKtRgCGAESDAoEc3RlcBgCIAEoCSJ/ChREZWxldGVTaWduYWxzUmVxdWVzdBIZCgZqb2JfaWQYASABKAlCCYq1GAVYAfACARIXCgRuYW1lGAIgASgJQgmKtRgFWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJKChVEZWxldGVTaWduYWxzUmVzcG9uc2USFwoHZGVsZXRlZBgBIAEoDUIGirUYAhgBEhgKD3Jlc29sdmVkX2pvYl9pZBjBASABKAkqzAEKCFN0ZXBLaW5kEhkKFVNURVBfS0lORF9VTlNQRUNJRklFRBAAEhEKDVNURVBfS0lORF9SVU4QARISCg5TVEVQX0tJTkRfV0FJVBACEhIKDlNURVBfS0lORF9DQUxMEAMSFgoSU1RFUF9LSU5EX1FVRVNUSU9OEAQSEwoPU1RFUF9LSU5EX1NMRUVQEAUSEwoPU1RFUF9LSU5EX1NUQVJUEAYSEwoPU1RFUF9LSU5EX0dST1VQEAcSEwoPU1RFUF9LSU5EX1BBVENIEAgqhwEKCVN0ZXBTdGF0ZRIaChZTVEVQX1NUQVRFX1VOU1BFQ0lGSUVEEAASEwoPU1RFUF9TVEFURV9PUEVOEAESGAoUU1RFUF9TVEFURV9DT01QTEVURUQQAhIVChFTVEVQX1NUQVRFX0ZBSUxFRBADEhgKFFNURVBfU1RBVEVfQ0FOQ0VMTEVEEAQqoQEKCVVuZG9TdGF0ZRIaChZVTkRPX1NUQVRFX1VOU1BFQ0lGSUVEEAASFwoTVU5ET19TVEFURV9SRUNPUkRFRBABEhYKElVORE9fU1RBVEVfU1RBUlRFRBACEhgKFFVORE9fU1RBVEVfQ09NUExFVEVEEAMSFQoRVU5ET19TVEFURV9GQUlMRUQQBBIWChJVTkRPX1NUQVRFX1NLSVBQRUQQBSqkAQoKU3RlcEFjdGlvbhIbChdTVEVQX0FDVElPTl9VTlNQRUNJRklFRBAAEhYKElNURVBfQUNUSU9OX1JFU0VORBABEhQKEFNURVBfQUNUSU9OX1BBUksQAhIUChBTVEVQX0FDVElPTl9TVE9QEAMSGQoVU1RFUF9BQ1RJT05fU1VTUEVOREVEEAQSGgoWU1RFUF9BQ1RJT05fTEVBU0VfTE9TVBAFMpAGCgtTdGVwU2VydmljZRKWAQoKV3JpdGVTdGVwcxIbLmNvcnZvLnYxLldyaXRlU3RlcHNSZXF1ZXN0GhwuY29ydm8udjEuV3JpdGVTdGVwc1Jlc3BvbnNlIk2StRgMMgpTVEVQX0VSUk9SorUYGwoFc3RlcHMSBXdyaXRlGAUgAyoHdXBkYXRlc6q1GAIIb4LT5JMCEjoBKiINL2FwaS92MS9zdGVwcxKAAQoJTGlzdFN0ZXBzEhouY29ydm8udjEuTGlzdFN0ZXBzUmVxdWVzdBobLmNvcnZvLnYxLkxpc3RTdGVwc1Jlc3BvbnNlIjqQAgGitRgQCgRqb2JzEgRyZWFkGAQgA4LT5JMCHRIbL2FwaS92MS9qb2JzL3tqb2JfaWR9L3N0ZXBzEpEBCgxQcmV2aWV3UmV0cnkSHS5jb3J2by52MS5QcmV2aWV3UmV0cnlSZXF1ZXN0Gh4uY29ydm8udjEuUHJldmlld1JldHJ5UmVzcG9uc2UiQpACAaK1GBAKBGpvYnMSBHJlYWQYBCADgtPkkwIlEiMvYXBpL3YxL2pvYnMve2pvYl9pZH0vcmV0cnktcHJldmlldxKcAQoJU2lnbmFsSm9iEhouY29ydm8udjEuU2lnbmFsSm9iUmVxdWVzdBobLmNvcnZvLnYxLlNpZ25hbEpvYlJlc3BvbnNlIlaStRgQMgxTSUdOQUxfRVJST1JgAaK1GBQKB3NpZ25hbHMSBXdyaXRlGAUgA6q1GAwIcBIGc2lnbmFsIAGC0+STAhQ6ASoiDy9hcGkvdjEvc2lnbmFscxKxAQoNRGVsZXRlU2lnbmFscxIeLmNvcnZvLnYxLkRlbGV0ZVNpZ25hbHNSZXF1ZXN0Gh8uY29ydm8udjEuRGVsZXRlU2lnbmFsc1Jlc3BvbnNlIl+StRgOMgxTSUdOQUxfRVJST1KitRgSCgRqb2JzEgZkZWxldGUYBiADqrUYBAh4IAGC0+STAik6ASoiJC9hcGkvdjEvam9icy97am9iX2lkfS9kZWxldGUtc2lnbmFsc0IpWidjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL3YxO2NvcnZvdjFiBnByb3RvMw", [file_corvo_options_v1_options, file_corvo_v1_flow, file_corvo_v1_worker, file_google_api_annotations, file_google_protobuf_timestamp]);
+
+/**
+ * A job that reverses a step if its workflow rolls back.
+ *
+ * @generated from message corvo.v1.StepUndo
+ */
+export type StepUndo = Message<"corvo.v1.StepUndo"> & {
+  /**
+   * The full name of the step that it reverses, in the job that ran that step.
+   *
+   * @generated from field: string step = 1;
+   */
+  step: string;
+
+  /**
+   * The queue of the undo job.
+   *
+   * @generated from field: string queue = 2;
+   */
+  queue: string;
+
+  /**
+   * How far the undo has come.
+   *
+   * @generated from field: corvo.v1.UndoState state = 3;
+   */
+  state: UndoState;
+
+  /**
+   * The ID of the undo job, once it has been enqueued.
+   *
+   * @generated from field: string job_id = 4;
+   */
+  jobId: string;
+};
+
+/**
+ * Describes the message corvo.v1.StepUndo.
+ * Use `create(StepUndoSchema)` to create a new message.
+ */
+export const StepUndoSchema: GenMessage<StepUndo> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_step, 0);
 
 /**
  * The stored record of one step.
@@ -29,7 +71,7 @@ export const file_corvo_v1_step: GenFile = /*@__PURE__*/
  */
 export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   /**
-   * The step's name, which is unique within its job.
+   * The step's full name, which includes its groups, as in `prepare/money/charge`.
    *
    * @generated from field: string name = 1;
    */
@@ -57,43 +99,35 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   resultJson: string;
 
   /**
-   * The error message of a failed step. For a step that runs a function and has not finished, this is the error of its
-   * latest attempt. For a `wait` step, it is the reason why the step skipped a signal.
+   * The error message of a failed step, or of the latest attempt of a function that will run again.
    *
    * @generated from field: string error = 5;
    */
   error: string;
 
   /**
-   * Why the step failed: `CHILD_DEAD`, `CHILD_UNDO_FAILED` (the child ended before it had undone its steps),
-   * `CHILD_CANCELLED`, `CHILD_DELETED`, `DEADLOCK`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED`,
-   * `BUDGET_EXCEEDED` or `BRANCH_ABANDONED`. It is empty if the step's function threw an error. A cancelled step has
-   * `JOB_CANCELLED` if its job was asked to cancel, and `STEP_CANCELLED` if the handler cancelled the step.
+   * Why the step has failed.
    *
-   * @generated from field: string error_reason = 6;
+   * @generated from field: corvo.v1.FailureReason reason = 6;
    */
-  errorReason: string;
+  reason: FailureReason;
 
   /**
-   * Tells you which other steps came before this step. It is the highest version among the steps whose outcomes the
-   * handler had received when it started this step. A completed step came before this step if its `finished_version` is
-   * between 1 and this value. A failed step came before this step if its `handled_version` is between 1 and this value.
+   * The branch that started the step, such as `prepare/money/`. It is empty outside of groups.
    *
-   * @generated from field: uint32 after_version = 7;
+   * @generated from field: string branch = 7;
    */
-  afterVersion: number;
+  branch: string;
 
   /**
-   * The `version` of the job's steps when this record was created. That version is a counter that increases with every
-   * change to one of the job's step records. Sort by this field to list steps in the order of their creation.
+   * The step's place in the order in which the job's steps started.
    *
    * @generated from field: uint32 created_version = 8;
    */
   createdVersion: number;
 
   /**
-   * The `version` of the job's steps when this step finished, or 0 if it has not finished. A step that finished later
-   * has a higher number.
+   * The step's place in the order in which the job's steps got their outcomes, or 0 if it has none.
    *
    * @generated from field: uint32 finished_version = 9;
    */
@@ -114,11 +148,11 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   finishedAt?: Timestamp | undefined;
 
   /**
-   * The number of the attempt that recorded the step.
+   * The idempotency key of a function. It never changes.
    *
-   * @generated from field: int32 attempt = 12;
+   * @generated from field: string key = 12;
    */
-  attempt: number;
+  key: string;
 
   /**
    * The names of the signals that the step waits for.
@@ -128,11 +162,11 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   signals: string[];
 
   /**
-   * The names of the other steps that the step waits for.
+   * The names of the `start` steps whose child jobs the step waits for.
    *
-   * @generated from field: repeated string steps = 14;
+   * @generated from field: repeated string children = 14;
    */
-  steps: string[];
+  children: string[];
 
   /**
    * The question that the step asks a person.
@@ -142,33 +176,25 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   question: string;
 
   /**
-   * When the wait times out.
+   * When a sleep ends, when a wait or question times out, or when a function's next attempt is due.
    *
    * @generated from field: google.protobuf.Timestamp deadline = 16;
    */
   deadline?: Timestamp | undefined;
 
   /**
-   * What completed the wait.
+   * The name of the signal that completed a wait.
    *
-   * @generated from field: corvo.v1.WaitTrigger trigger = 17;
+   * @generated from field: string signal = 17;
    */
-  trigger: WaitTrigger;
+  signal: string;
 
   /**
-   * For a step that waits for signals or other steps, the name of the signal or step that ended the wait. If another
-   * step ended the wait, you find the result in that other step's record.
+   * The name of the `start` step whose child job ended a wait.
    *
-   * @generated from field: string trigger_name = 18;
+   * @generated from field: string child = 18;
    */
-  triggerName: string;
-
-  /**
-   * True if a person approved the question.
-   *
-   * @generated from field: bool approved = 19;
-   */
-  approved: boolean;
+  child: string;
 
   /**
    * The name of the user or API key that answered the question.
@@ -185,9 +211,7 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   note: string;
 
   /**
-   * The ID of the child job that the step enqueued. If the step failed or was cancelled, retrying the parent job
-   * resumes this same child. The child keeps its recorded steps and any holds that it has. Only `from_step` and
-   * `from_start` start a new child.
+   * The ID of the child job that the step enqueued, or that ended a wait.
    *
    * @generated from field: string child_job_id = 22;
    */
@@ -215,8 +239,7 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   reservedUsd: number;
 
   /**
-   * True if the worker did not report the real cost, so Corvo charged the whole amount that the step had reserved with
-   * `reserve_usd`.
+   * True if the worker did not report the real cost, so Corvo charged the whole amount that the step had reserved.
    *
    * @generated from field: bool cost_estimated = 26;
    */
@@ -230,123 +253,53 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
   holdId: string;
 
   /**
-   * Set once the handler has caught this step's failure and gone on to another step, and 0 until then. The value is the
-   * `version` of the job's steps at that moment. A plain retry does not run such a step again.
+   * The `fingerprint` with which the step was started.
    *
-   * @generated from field: uint32 handled_version = 30;
-   */
-  handledVersion: number;
-
-  /**
-   * Records which other results the handler had already received when it got this step's failure. It is the highest
-   * version among them, counted in the same way as for `after_version`. It is set once the handler goes on to another
-   * step. When the handler runs again, the worker uses this value to deliver results and failures in the same order.
-   *
-   * @generated from field: uint32 received_version = 31;
-   */
-  receivedVersion: number;
-
-  /**
-   * Identifies the child job's queue and payload, so that a replay can detect a change to either.
-   *
-   * @generated from field: string fingerprint = 32;
+   * @generated from field: string fingerprint = 28;
    */
   fingerprint: string;
 
   /**
-   * How many attempts of the step's function have failed.
+   * How many attempts of the function have failed since the step started, or since a retry opened it again.
    *
-   * @generated from field: uint32 failures = 33;
+   * @generated from field: uint32 failures = 29;
    */
   failures: number;
 
   /**
-   * The maximum number of attempts for the step's function, or 0 if the job's maximum applies.
+   * The maximum number of attempts of the function, or 0 if the job's maximum applies.
    *
-   * @generated from field: uint32 max_attempts = 34;
+   * @generated from field: uint32 max_attempts = 30;
    */
   maxAttempts: number;
 
   /**
-   * True if this step started while the handler was still replaying steps that were recorded earlier. This usually
-   * means that newer code has inserted the step before them.
+   * How many times the server has told a worker to run the function.
    *
-   * @generated from field: bool inserted = 35;
+   * @generated from field: uint32 runs = 31;
    */
-  inserted: boolean;
+  runs: number;
 
   /**
-   * How many signals the wait has skipped because they did not fit the type that the handler expects.
+   * How many branches of a group may run at once, or 0 for all of them.
    *
-   * @generated from field: uint32 skipped_signals = 36;
+   * @generated from field: uint32 concurrency = 32;
    */
-  skippedSignals: number;
+  concurrency: number;
 
   /**
-   * True if this step keeps running when its job is cancelled, unless the cancellation uses `force`.
+   * True if the step is a point of no return.
    *
-   * @generated from field: bool uncancellable = 37;
+   * @generated from field: bool irreversible = 33;
    */
-  uncancellable: boolean;
+  irreversible: boolean;
 
   /**
-   * True if some of the child job's work may not have been undone. The child ended without completing a step that may
-   * have been an undo, such as a refund.
+   * The step's own undo, or the undos that its completed child job has handed over, in the order of their steps' starts.
    *
-   * @generated from field: bool child_undo_unfinished = 38;
+   * @generated from field: repeated corvo.v1.StepUndo undos = 34;
    */
-  childUndoUnfinished: boolean;
-
-  /**
-   * The step's idempotency key, which is passed to the step's undo. It is empty if the step has no undo. An undo is a
-   * function that reverses the step if the job fails permanently or is cancelled.
-   *
-   * @generated from field: string undo_key = 39;
-   */
-  undoKey: string;
-
-  /**
-   * The `version` of the job's steps when `undo_key` was set. That version counts the changes to the job's step
-   * records.
-   *
-   * @generated from field: uint32 undo_version = 40;
-   */
-  undoVersion: number;
-
-  /**
-   * True if the step's child job has ended without undoing its steps. This job cannot undo its own steps until the
-   * child's steps have been undone.
-   *
-   * @generated from field: bool blocks_rollback = 41;
-   */
-  blocksRollback: boolean;
-
-  /**
-   * The `version` of the job's steps when Corvo last learned more about the child job's rollback, after this step had
-   * finished. It is updated when `blocks_rollback`, `child_has_undos` or `child_undone` changes.
-   *
-   * @generated from field: uint32 child_checked_version = 42;
-   */
-  childCheckedVersion: number;
-
-  /**
-   * True if the step's child job, or one of its descendants, has completed steps that have undos. A completed child
-   * does not roll back with its parent. The parent's rollback therefore cannot get past this step unless you give the
-   * step an undo.
-   *
-   * @generated from field: bool child_has_undos = 43;
-   */
-  childHasUndos: boolean;
-
-  /**
-   * True if the work of the step's child job has already been undone, so the step's own undo does not run. Either the
-   * child has rolled back, or a retry with `force` has confirmed that its work was undone in another way. If this job
-   * rolls back, the server records the step's undo as completed without running it. That record is named `NAME~undo`,
-   * and has this field too.
-   *
-   * @generated from field: bool child_undone = 45;
-   */
-  childUndone: boolean;
+  undos: StepUndo[];
 };
 
 /**
@@ -354,248 +307,207 @@ export type StepRecord = Message<"corvo.v1.StepRecord"> & {
  * Use `create(StepRecordSchema)` to create a new message.
  */
 export const StepRecordSchema: GenMessage<StepRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_step, 0);
+  messageDesc(file_corvo_v1_step, 1);
 
 /**
- * A change to one step. Set exactly one of `begin`, `run`, `wait`, `call`, `reserve_usd`, `settle`, `handled`, `cancel`
- * and `skip_signal`. The only exception is a write that just adds `undo_key` to a recorded step.
+ * The start of a step. If the step has a record already, the server keeps the options with which it first started.
  *
- * @generated from message corvo.v1.StepWrite
+ * @generated from message corvo.v1.StepStart
  */
-export type StepWrite = Message<"corvo.v1.StepWrite"> & {
+export type StepStart = Message<"corvo.v1.StepStart"> & {
   /**
-   * The step's name, which must be unique within its job. `~rollback` and names that end with `~undo` are reserved.
+   * The step's full name, which begins with `branch`.
    *
    * @generated from field: string name = 1;
    */
   name: string;
 
   /**
-   * Tells Corvo which steps came before this step. Send the highest version among the steps whose outcomes the handler
-   * had received when it started this step. Use `finished_version` for a completed step and `handled_version` for a
-   * failed step. If you set `handled`, send that number as it was when the handler received this step's failure. If you
-   * set `skip_signal`, send the `finished_version` from this step's own record.
+   * The branch that makes the call, such as `prepare/money/`. It is empty outside of groups.
    *
-   * @generated from field: uint32 after_version = 2;
+   * @generated from field: string branch = 2;
    */
-  afterVersion: number;
+  branch: string;
 
   /**
-   * Records the result or error of the step's function. If the step has reserved money with `reserve_usd`, its real
-   * cost replaces that amount.
+   * What the step does. A function needs no further field. Every other kind has its own below.
    *
-   * @generated from field: corvo.v1.StepOutcome run = 3;
+   * @generated from field: corvo.v1.StepKind kind = 3;
    */
-  run?: StepOutcome | undefined;
+  kind: StepKind;
 
   /**
-   * Starts a wait.
+   * A hash of the step's input. The server only stores it, so that a replay can detect a change.
    *
-   * @generated from field: corvo.v1.StepWait wait = 4;
+   * @generated from field: string fingerprint = 4;
    */
-  wait?: StepWait | undefined;
+  fingerprint: string;
 
   /**
-   * Enqueues a child job.
+   * The maximum number of attempts of a function. By default the job's maximum applies.
    *
-   * @generated from field: corvo.v1.StepCall call = 5;
+   * @generated from field: uint32 max_attempts = 5;
    */
-  call?: StepCall | undefined;
+  maxAttempts: number;
 
   /**
-   * Reserves this many US dollars in every budget that covers the job, before the step's function runs. To see whether
-   * you got the money, check that the step's record in the response has the state `open` and a `reserved_usd`. If the
-   * lease ends before `run` or `settle` reports the real cost, the whole amount is charged.
+   * Reserves this many US dollars in every budget that covers the job, before each attempt of a function. The function
+   * does not run until the money is available. If no real cost is reported, the whole amount is charged.
    *
    * @generated from field: double reserve_usd = 6;
    */
   reserveUsd: number;
 
   /**
-   * Charges this usage without finishing the step, and frees any money that the step has reserved with `reserve_usd`.
-   * Send it when the step's function has failed and will be retried. If the step has no money reserved, only its first
-   * `settle` or retryable failure counts under each lease.
+   * The job that reverses a function if the workflow rolls back. The restrictions of a child job apply to it.
    *
-   * @generated from field: corvo.v1.UsageReport settle = 7;
+   * @generated from field: corvo.v1.EnqueueRequest undo = 7;
    */
-  settle?: UsageReport | undefined;
+  undo?: EnqueueRequest | undefined;
 
   /**
-   * Set this when the handler has caught this step's failure and is about to start another step. Corvo marks the
-   * failure as handled, so that a plain retry does not run the failed step again. Wait for the response before you
-   * start the next step. If the step in `name` has not failed, the update fails with `STEP_CHANGED`. If the job is
-   * being cancelled and its children have not finished cancelling, the failure is not marked as handled. The result's
-   * `action` is then `suspended`, and you must stop the handler.
+   * Makes a function a point of no return. Once it has started, neither its job nor an ancestor can be cancelled or
+   * rolled back, unless the function discards.
    *
-   * @generated from field: bool handled = 10;
+   * @generated from field: bool irreversible = 8;
    */
-  handled: boolean;
+  irreversible: boolean;
 
   /**
-   * Reports that the step's function is about to run. Run the function only if the step's `state` is `open` after this
-   * update. If the job's attempt fails or its lease expires before you record the function's outcome, the step uses up
-   * one of its own attempts.
+   * What a wait, a question or a sleep waits for.
    *
-   * @generated from field: bool begin = 11;
+   * @generated from field: corvo.v1.StepWait wait = 9;
    */
-  begin: boolean;
+  wait?: StepWait | undefined;
 
   /**
-   * Cancels the step in `name` if it has not finished. This also works for a step that runs a function and has not been
-   * recorded yet. A cancelled wait consumes no signal, and the child of a cancelled call is cancelled too unless it is
-   * detached. If the step has failed and the handler has not received the error, the step also becomes `cancelled`, so
-   * that a retry does not run it again.
+   * The child job of a `call` or `start` step. A child is always a new job, so it cannot have `unique_key`,
+   * `idempotency_key`, `depends_on`, `chain` or `batch_id`. It inherits its parent's priority, group and tags, and its
+   * cost counts towards the limits and budgets of its ancestors.
    *
-   * @generated from field: bool cancel = 12;
+   * @generated from field: corvo.v1.EnqueueRequest child = 10;
    */
-  cancel: boolean;
+  child?: EnqueueRequest | undefined;
 
   /**
-   * Your reason for discarding the signal that this step has received. If you set it, the step drops the signal and
-   * waits again until its original deadline. If the job has already gone on to another step with that signal, the
-   * update fails with `STEP_CHANGED`.
+   * Lets the child keep running when its parent finishes. A detached child shares neither undos nor points of no return
+   * with its parent.
    *
-   * @generated from field: string skip_signal = 13;
+   * @generated from field: bool detached = 11;
    */
-  skipSignal: string;
+  detached: boolean;
 
   /**
-   * The maximum number of attempts for the step's function. By default the job's maximum applies.
+   * How many branches of a group may run at once, or 0 for all of them.
    *
-   * @generated from field: uint32 max_attempts = 14;
+   * @generated from field: uint32 concurrency = 12;
    */
-  maxAttempts: number;
-
-  /**
-   * Set this if the step started while the handler was still replaying recorded steps, for example because newer code
-   * inserted it before them. Finishing a step normally restarts the job's count of attempts, but finishing an inserted
-   * step does not.
-   *
-   * @generated from field: bool inserted = 15;
-   */
-  inserted: boolean;
-
-  /**
-   * Lets the step start and finish although its job has been asked to cancel. Use it for a step such as a refund. A
-   * forced cancellation still stops the step. If the step runs a function, send this field with `begin` before the
-   * function starts. You cannot combine this field with `wait`.
-   *
-   * @generated from field: bool uncancellable = 16;
-   */
-  uncancellable: boolean;
-
-  /**
-   * The idempotency key that the worker uses for this step. Set it if the step has an undo, which is a function that
-   * reverses the step and receives this key. Send it with `begin`, `reserve_usd` or `call`. To add an undo to a step
-   * that is already recorded, send only `name` and this field. If the step never starts, Corvo does not store
-   * `undo_key`, and the undo does not run. If you set this field, `name` can have at most 250 bytes, and you cannot set
-   * `call.detached`.
-   *
-   * @generated from field: string undo_key = 17;
-   */
-  undoKey: string;
+  concurrency: number;
 };
 
 /**
- * Describes the message corvo.v1.StepWrite.
- * Use `create(StepWriteSchema)` to create a new message.
+ * Describes the message corvo.v1.StepStart.
+ * Use `create(StepStartSchema)` to create a new message.
  */
-export const StepWriteSchema: GenMessage<StepWrite> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_step, 1);
+export const StepStartSchema: GenMessage<StepStart> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_step, 2);
 
 /**
- * The outcome of a step's function.
+ * The end of one run of a step's function.
  *
- * @generated from message corvo.v1.StepOutcome
+ * @generated from message corvo.v1.StepFinish
  */
-export type StepOutcome = Message<"corvo.v1.StepOutcome"> & {
+export type StepFinish = Message<"corvo.v1.StepFinish"> & {
+  /**
+   * The step's full name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * The record's `runs` when the server said to run the function. The server ignores a second report of the same run.
+   *
+   * @generated from field: uint32 run = 2;
+   */
+  run: number;
+
   /**
    * The function's return value, as JSON. It has the same size limit as a payload.
    *
-   * @generated from field: string result_json = 1;
+   * @generated from field: string result_json = 3;
    */
   resultJson: string;
 
   /**
-   * The error message if the function has failed. Text beyond 4 KiB is truncated.
+   * The error message, if the function has failed. This uses one of the step's attempts. Text beyond 4 KiB is
+   * truncated.
    *
-   * @generated from field: string error = 2;
+   * @generated from field: optional string error = 4;
    */
-  error: string;
+  error?: string | undefined;
 
   /**
-   * How long the function ran, in milliseconds.
+   * Set this with `error` if the function has given up. The step then fails with the reason `discarded`.
    *
-   * @generated from field: int64 duration_ms = 3;
+   * @generated from field: bool discard = 5;
    */
-  durationMs: bigint;
+  discard: boolean;
 
   /**
-   * The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit
-   * this field, or report tokens without a cost, the step's whole reservation is charged.
+   * How many milliseconds to wait before the function runs again. With `error`, it replaces the job's backoff. Without
+   * `error`, it snoozes the step, which uses no attempt.
    *
-   * @generated from field: corvo.v1.UsageReport usage = 4;
+   * @generated from field: optional int64 retry_after_ms = 6;
+   */
+  retryAfterMs?: bigint | undefined;
+
+  /**
+   * The tokens and cost that the function used. They count towards the job's usage and its budgets. If you omit this
+   * field, or report tokens without a cost, the step's whole reservation is charged.
+   *
+   * @generated from field: corvo.v1.UsageReport usage = 7;
    */
   usage?: UsageReport | undefined;
-
-  /**
-   * True if another attempt could succeed. If the step has attempts left, it stays in the state `open`. You must then
-   * call `Fail` for the job with the same error. Only the step's first retryable failure or `settle` counts under each
-   * lease, unless the step has reserved money again.
-   *
-   * @generated from field: bool retryable = 5;
-   */
-  retryable: boolean;
-
-  /**
-   * Why the function failed, if it did not throw the error itself: `TIMED_OUT`, `TOO_LARGE` or `INVALID_JSON`.
-   * `BRANCH_ABANDONED` means that the step never ran, because the handler ended without waiting for its branch.
-   *
-   * @generated from field: string error_reason = 6;
-   */
-  errorReason: string;
 };
 
 /**
- * Describes the message corvo.v1.StepOutcome.
- * Use `create(StepOutcomeSchema)` to create a new message.
+ * Describes the message corvo.v1.StepFinish.
+ * Use `create(StepFinishSchema)` to create a new message.
  */
-export const StepOutcomeSchema: GenMessage<StepOutcome> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_step, 2);
+export const StepFinishSchema: GenMessage<StepFinish> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_step, 3);
 
 /**
- * What a step waits for: signals, other steps, a person's answer or a deadline. The first of these to arrive completes
- * the step. A sleep has only a timeout or a deadline.
+ * What a step waits for. The first of these to arrive ends the wait.
  *
  * @generated from message corvo.v1.StepWait
  */
 export type StepWait = Message<"corvo.v1.StepWait"> & {
   /**
-   * The names of the signals that complete the step.
+   * The names of the signals that complete a wait.
    *
    * @generated from field: repeated string signals = 1;
    */
   signals: string[];
 
   /**
-   * The names of other steps to wait for, which this job must already have recorded. The first of them to finish
-   * completes this step.
+   * The full names of `start` steps. The first of their child jobs to finish gives the wait its outcome.
    *
-   * @generated from field: repeated string steps = 2;
+   * @generated from field: repeated string children = 2;
    */
-  steps: string[];
+  children: string[];
 
   /**
-   * A question that a person answers with `ApproveJob` or `RejectJob`. You cannot combine it with `signals` or `steps`.
-   * If the step was recorded with another question, the update fails with `STEP_CHANGED`.
+   * The text of a question, which a person answers with `ApproveJob` or `RejectJob`.
    *
    * @generated from field: string question = 3;
    */
   question: string;
 
   /**
-   * How long to wait, in milliseconds. The default and the maximum are 366 days. With 0, the step takes an unread
-   * signal if there is one, and otherwise times out immediately.
+   * How long to wait, in milliseconds. The default and the maximum are 366 days. With 0, a wait takes an unread signal
+   * if there is one, and otherwise times out immediately.
    *
    * @generated from field: optional int64 timeout_ms = 4;
    */
@@ -614,63 +526,17 @@ export type StepWait = Message<"corvo.v1.StepWait"> & {
  * Use `create(StepWaitSchema)` to create a new message.
  */
 export const StepWaitSchema: GenMessage<StepWait> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_step, 3);
-
-/**
- * A child job whose result becomes the result of a step.
- *
- * @generated from message corvo.v1.StepCall
- */
-export type StepCall = Message<"corvo.v1.StepCall"> & {
-  /**
-   * The job to enqueue. A child is always a new job, so it cannot have `unique_key`, `idempotency_key`, `depends_on`,
-   * `chain` or `batch_id`. The child gets its parent's priority and group unless it has its own. It also gets its
-   * parent's tags, in addition to its own. The cost that the child reports also counts towards the cost limits and
-   * budgets of its parent and earlier ancestors.
-   *
-   * @generated from field: corvo.v1.EnqueueRequest job = 1;
-   */
-  job?: EnqueueRequest | undefined;
-
-  /**
-   * Lets the child keep running when its parent finishes. By default, an unfinished child is then cancelled.
-   *
-   * @generated from field: bool detached = 2;
-   */
-  detached: boolean;
-
-  /**
-   * A string that the worker computes from the child's queue and payload, such as a hash, to detect a change to either.
-   * If the step was recorded with another fingerprint, the update fails with `STEP_CHANGED`. An empty fingerprint
-   * matches any fingerprint.
-   *
-   * @generated from field: string fingerprint = 3;
-   */
-  fingerprint: string;
-};
-
-/**
- * Describes the message corvo.v1.StepCall.
- * Use `create(StepCallSchema)` to create a new message.
- */
-export const StepCallSchema: GenMessage<StepCall> = /*@__PURE__*/
   messageDesc(file_corvo_v1_step, 4);
 
 /**
- * The condition on which a suspended job resumes.
+ * A worker's offer to give up its lease until the job can go on.
  *
  * @generated from message corvo.v1.Suspension
  */
 export type Suspension = Message<"corvo.v1.Suspension"> & {
   /**
-   * The names of the recorded steps that the job is waiting for.
-   *
-   * @generated from field: repeated string steps = 1;
-   */
-  steps: string[];
-
-  /**
-   * How many of those steps must have finished. The default is 1.
+   * How many more steps must get their outcomes before the job wakes up. The default is 1. The job also wakes up when
+   * one of its functions can run again.
    *
    * @generated from field: uint32 count = 2;
    */
@@ -694,7 +560,7 @@ export const SuspensionSchema: GenMessage<Suspension> = /*@__PURE__*/
   messageDesc(file_corvo_v1_step, 5);
 
 /**
- * The steps to record for one running job.
+ * What has happened in one running job. The server applies `finish`, `start`, and then `suspend` or `park`.
  *
  * @generated from message corvo.v1.StepUpdate
  */
@@ -714,54 +580,50 @@ export type StepUpdate = Message<"corvo.v1.StepUpdate"> & {
   fence: bigint;
 
   /**
-   * The steps to record, in order.
-   *
-   * @generated from field: repeated corvo.v1.StepWrite steps = 3;
-   */
-  steps: StepWrite[];
-
-  /**
    * The latest `cursor` that you received for this job. The response has the records that have changed since then.
    *
-   * @generated from field: string cursor = 4;
+   * @generated from field: string cursor = 3;
    */
   cursor: string;
 
   /**
-   * Gives up the lease after recording the steps, without using up an attempt. The value names the steps that the job
-   * waits for. The job is `scheduled` until enough of them have finished, or `held` while it waits for a person's
-   * answer. If enough have already finished, the job becomes `pending`.
+   * The functions that have ended, in order.
    *
-   * @generated from field: corvo.v1.Suspension suspend = 5;
+   * @generated from field: repeated corvo.v1.StepFinish finish = 4;
+   */
+  finish: StepFinish[];
+
+  /**
+   * The steps that have no record yet, and the open functions that the worker is not running, in order.
+   *
+   * @generated from field: repeated corvo.v1.StepStart start = 5;
+   */
+  start: StepStart[];
+
+  /**
+   * Send this when nothing is running and no branch can move. The server suspends the job, without using an attempt,
+   * unless `cursor` is out of date, there is a function to run, or a step in `start` gets an outcome for the handler at
+   * once.
+   *
+   * @generated from field: corvo.v1.Suspension suspend = 6;
    */
   suspend?: Suspension | undefined;
 
   /**
-   * True if the job has running functions whose outcomes are not in this update. If an exceeded budget would hold the
-   * job, the result's `action` is then `snooze` instead, so that the work of those functions is not lost.
+   * Describes a mistake in the handler's use of steps, and parks the job with this error. The lease that has just
+   * suspended the job can still send it. Text beyond 4 KiB is truncated.
    *
-   * @generated from field: bool has_running_steps = 6;
+   * @generated from field: string park = 7;
    */
-  hasRunningSteps: boolean;
+  park: string;
 
   /**
    * If you start many child jobs over several updates, the number of steps that the later updates will add. This update
    * is rejected if the total would exceed the limit on steps per job, so that no child job starts needlessly.
    *
-   * @generated from field: uint32 further_steps = 7;
+   * @generated from field: uint32 further_steps = 8;
    */
   furtherSteps: number;
-
-  /**
-   * Reports that the worker suspended the job too early, because concurrent code in the handler was still about to call
-   * a step. The value is how many milliseconds after the start of the suspension that call came. Send it with
-   * `suspend`, or by itself afterwards with the same `fence`. The server wakes the job so that the step can run, and
-   * raises `linger_ms`, the time that a worker waits before it suspends the job. It does neither if `linger_ms` is
-   * already long enough for the reported delay.
-   *
-   * @generated from field: uint32 late_ms = 8;
-   */
-  lateMs: number;
 };
 
 /**
@@ -807,20 +669,18 @@ export const WriteStepsRequestSchema: GenMessage<WriteStepsRequest> = /*@__PURE_
  */
 export type StepUpdateResult = Message<"corvo.v1.StepUpdateResult"> & {
   /**
-   * Why the update was rejected, in which case it changed nothing. The only other fields that are then set are `action`
-   * and `retry_after_ms`.
+   * What the worker has to do.
    *
-   * @generated from field: corvo.v1.FrameError error = 1;
+   * @generated from field: corvo.v1.StepAction action = 1;
    */
-  error?: FrameError | undefined;
+  action: StepAction;
 
   /**
-   * The job's state after the update. Unless it is `active`, the worker no longer has the lease, because the job was
-   * suspended or a budget has stopped it.
+   * Why the update was rejected. The only other fields that are then set are `action` and `retry_after_ms`.
    *
-   * @generated from field: string state = 2;
+   * @generated from field: corvo.v1.FrameError error = 2;
    */
-  state: string;
+  error?: FrameError | undefined;
 
   /**
    * The records that have changed since the update's `cursor`, including those that the update wrote.
@@ -837,67 +697,27 @@ export type StepUpdateResult = Message<"corvo.v1.StepUpdateResult"> & {
   cursor: string;
 
   /**
-   * A counter that increases with every change to one of the job's step records. This is its value at the point that
-   * `cursor` marks.
-   *
-   * @generated from field: uint32 version = 5;
-   */
-  version: number;
-
-  /**
    * True if `steps` does not contain all of the step records that have changed. Call `ListSteps` with `cursor` to get
    * the rest.
    *
-   * @generated from field: bool has_more = 6;
+   * @generated from field: bool has_more = 5;
    */
   hasMore: boolean;
 
   /**
-   * How many more attempts the job has if this attempt fails. The count restarts when a step finishes.
+   * The names of the steps in `start` whose functions the worker must run now. A function that is not listed waits for
+   * its backoff, a snooze or a budget. The job's cursor changes when it can run.
    *
-   * @generated from field: int32 attempts_left = 7;
+   * @generated from field: repeated string run = 6;
    */
-  attemptsLeft: number;
+  run: string[];
 
   /**
-   * If `action` is `resend`, how many milliseconds to wait before you send the update again. If it is `snooze`, how
-   * many milliseconds to delay the job.
+   * If `action` is `resend`, how many milliseconds to wait before you send the update again.
    *
-   * @generated from field: uint32 retry_after_ms = 8;
+   * @generated from field: uint32 retry_after_ms = 7;
    */
   retryAfterMs: number;
-
-  /**
-   * What the worker has to do. Three actions can occur without an `error`, and each means that you must stop the
-   * handler. With `snooze`, a budget makes the job wait, so release it with a delay of `retry_after_ms`. With
-   * `lease_lost`, a budget has held or cancelled the job. With `suspended`, the job is waiting for its children. In all
-   * three cases, the step outcomes that you sent in `run` were recorded.
-   *
-   * @generated from field: corvo.v1.StepAction action = 9;
-   */
-  action: StepAction;
-
-  /**
-   * True if the job has been asked to cancel. From then on, write each step with `begin` before you run its function,
-   * so that Corvo can cancel the step instead.
-   *
-   * @generated from field: bool cancelling = 10;
-   */
-  cancelling: boolean;
-
-  /**
-   * How many milliseconds to wait for slow branches of the handler before you suspend the job. See `late_ms`.
-   *
-   * @generated from field: uint32 linger_ms = 11;
-   */
-  lingerMs: number;
-
-  /**
-   * If a budget has stopped the job, this message for the worker's log says which budget it was.
-   *
-   * @generated from field: string stop_reason = 12;
-   */
-  stopReason: string;
 };
 
 /**
@@ -1023,14 +843,6 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
   cursor: string;
 
   /**
-   * A counter that increases with every change to one of the job's step records. This is its value at the point that
-   * `cursor` marks.
-   *
-   * @generated from field: uint32 version = 3;
-   */
-  version: number;
-
-  /**
    * True if there are more records than fit into one response. Repeat the request with `cursor` to get the rest.
    *
    * @generated from field: bool has_more = 4;
@@ -1038,7 +850,7 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
   hasMore: boolean;
 
   /**
-   * True if your cursor is no longer valid, for example because a retry has removed records. Discard the records that
+   * True if your cursor is no longer valid, for example because a new iteration has begun. Discard the records that
    * you have, because this response starts from the beginning.
    *
    * @generated from field: bool restarted = 5;
@@ -1051,16 +863,6 @@ export type ListStepsResponse = Message<"corvo.v1.ListStepsResponse"> & {
    * @generated from field: repeated corvo.v1.UnreadSignal unread_signals = 6;
    */
   unreadSignals: UnreadSignal[];
-
-  /**
-   * How many times each completed step was made to run again, keyed by step name. That happens when you retry the job,
-   * or when a reviewer sends it back with `RejectJob`. This number is the step's generation. Steps that are not listed
-   * have the generation 0. The generation is part of the step's idempotency key. This field is set only if you sent no
-   * `cursor`, or if `restarted` is true.
-   *
-   * @generated from field: map<string, uint32> generations = 7;
-   */
-  generations: { [key: string]: number };
 
   /**
    * The position in the replicated log that this response reflects.
@@ -1092,32 +894,18 @@ export type PreviewRetryRequest = Message<"corvo.v1.PreviewRetryRequest"> & {
   jobId: string;
 
   /**
-   * Previews a retry from this step.
+   * Previews a retry as a new job.
    *
-   * @generated from field: string from_step = 2;
+   * @generated from field: bool as_new = 2;
+   */
+  asNew: boolean;
+
+  /**
+   * Previews a new job that starts at this step. It requires `as_new`.
+   *
+   * @generated from field: string from_step = 3;
    */
   fromStep: string;
-
-  /**
-   * Previews a retry from the beginning.
-   *
-   * @generated from field: bool from_start = 3;
-   */
-  fromStart: boolean;
-
-  /**
-   * Previews a retry that keeps the results of all steps except the one in `from_step`.
-   *
-   * @generated from field: bool keep_steps = 4;
-   */
-  keepSteps: boolean;
-
-  /**
-   * Previews a retry that goes ahead although some of the job's work may not have been undone.
-   *
-   * @generated from field: bool force = 5;
-   */
-  force: boolean;
 
   /**
    * Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
@@ -1164,14 +952,11 @@ export type PreviewedStep = Message<"corvo.v1.PreviewedStep"> & {
   state: StepState;
 
   /**
-   * True if the step's function gets a new idempotency key, so that other services perform its action a second time.
-   * The retry gives a new key to a completed function that runs again. It can also give one to a failed or cancelled
-   * function, if the handler went on to further steps afterwards. For a step that started a child job, this field is
-   * true if the retry starts a new child, and false if the same child resumes.
+   * True if the step's undo has completed.
    *
-   * @generated from field: bool new_key = 4;
+   * @generated from field: bool undone = 4;
    */
-  newKey: boolean;
+  undone: boolean;
 };
 
 /**
@@ -1405,41 +1190,60 @@ export enum StepKind {
   UNSPECIFIED = 0,
 
   /**
-   * The step runs a function on the worker.
+   * Runs a function on the worker.
    *
    * @generated from enum value: STEP_KIND_RUN = 1;
    */
   RUN = 1,
 
   /**
-   * The step waits for a signal, another step or a deadline.
+   * Waits for the first of some signals and child jobs. It fails at its deadline.
    *
    * @generated from enum value: STEP_KIND_WAIT = 2;
    */
   WAIT = 2,
 
   /**
-   * The step enqueues a child job and takes its result.
+   * Enqueues a child job and takes its result.
    *
    * @generated from enum value: STEP_KIND_CALL = 3;
    */
   CALL = 3,
 
   /**
-   * The step asks a person a question, and waits for the answer or a deadline.
+   * Asks a person a question. It fails if they reject it, or at its deadline.
    *
    * @generated from enum value: STEP_KIND_QUESTION = 4;
    */
   QUESTION = 4,
 
   /**
-   * The record `~rollback`, which the server adds when a job begins to undo its steps. Its `error` is the job's error,
-   * and is empty after a cancellation. From then on, the only steps that can start are undo functions, which are named
-   * `NAME~undo`.
+   * Completes at its deadline.
    *
-   * @generated from enum value: STEP_KIND_ROLLBACK = 5;
+   * @generated from enum value: STEP_KIND_SLEEP = 5;
    */
-  ROLLBACK = 5,
+  SLEEP = 5,
+
+  /**
+   * Enqueues a child job and completes at once.
+   *
+   * @generated from enum value: STEP_KIND_START = 6;
+   */
+  START = 6,
+
+  /**
+   * Marks the beginning of a group of branches, and completes at once.
+   *
+   * @generated from enum value: STEP_KIND_GROUP = 7;
+   */
+  GROUP = 7,
+
+  /**
+   * Records that `patched` has returned true, and completes at once.
+   *
+   * @generated from enum value: STEP_KIND_PATCH = 8;
+   */
+  PATCH = 8,
 }
 
 /**
@@ -1462,28 +1266,29 @@ export enum StepState {
   UNSPECIFIED = 0,
 
   /**
-   * The step has started and has not finished.
+   * The step has started and has no outcome yet.
    *
    * @generated from enum value: STEP_STATE_OPEN = 1;
    */
   OPEN = 1,
 
   /**
-   * The step has finished without an error. This includes a wait that timed out and a question that was rejected.
+   * The step has a result.
    *
    * @generated from enum value: STEP_STATE_COMPLETED = 2;
    */
   COMPLETED = 2,
 
   /**
-   * The step has failed, and is not run again unless you retry the job.
+   * The step has failed. Only a retry of the job can open it again.
    *
    * @generated from enum value: STEP_STATE_FAILED = 3;
    */
   FAILED = 3,
 
   /**
-   * The step was still open when its job finished, or it was cancelled for the reason in `error_reason`.
+   * The step was still open when its job began to end. A retry of the job opens it again, so a worker never sees this
+   * state in a job that it may continue.
    *
    * @generated from enum value: STEP_STATE_CANCELLED = 4;
    */
@@ -1497,51 +1302,58 @@ export const StepStateSchema: GenEnum<StepState> = /*@__PURE__*/
   enumDesc(file_corvo_v1_step, 1);
 
 /**
- * What completed a waiting step.
+ * How far an undo has come.
  *
- * @generated from enum corvo.v1.WaitTrigger
+ * @generated from enum corvo.v1.UndoState
  */
-export enum WaitTrigger {
+export enum UndoState {
   /**
-   * The step is not a wait, or has not been completed.
+   * The default value, which the server never returns.
    *
-   * @generated from enum value: WAIT_TRIGGER_UNSPECIFIED = 0;
+   * @generated from enum value: UNDO_STATE_UNSPECIFIED = 0;
    */
   UNSPECIFIED = 0,
 
   /**
-   * A signal arrived.
+   * The undo job has not been enqueued.
    *
-   * @generated from enum value: WAIT_TRIGGER_SIGNAL = 1;
+   * @generated from enum value: UNDO_STATE_RECORDED = 1;
    */
-  SIGNAL = 1,
+  RECORDED = 1,
 
   /**
-   * Another step finished.
+   * The undo job has been enqueued and has not finished.
    *
-   * @generated from enum value: WAIT_TRIGGER_STEP = 2;
+   * @generated from enum value: UNDO_STATE_STARTED = 2;
    */
-  STEP = 2,
+  STARTED = 2,
 
   /**
-   * A person answered the question.
+   * The undo job has completed.
    *
-   * @generated from enum value: WAIT_TRIGGER_ANSWER = 3;
+   * @generated from enum value: UNDO_STATE_COMPLETED = 3;
    */
-  ANSWER = 3,
+  COMPLETED = 3,
 
   /**
-   * The deadline arrived.
+   * The undo job has ended without completing, which has parked the workflow.
    *
-   * @generated from enum value: WAIT_TRIGGER_TIMEOUT = 4;
+   * @generated from enum value: UNDO_STATE_FAILED = 4;
    */
-  TIMEOUT = 4,
+  FAILED = 4,
+
+  /**
+   * A person has given up the undo with `skip_undo`.
+   *
+   * @generated from enum value: UNDO_STATE_SKIPPED = 5;
+   */
+  SKIPPED = 5,
 }
 
 /**
- * Describes the enum corvo.v1.WaitTrigger.
+ * Describes the enum corvo.v1.UndoState.
  */
-export const WaitTriggerSchema: GenEnum<WaitTrigger> = /*@__PURE__*/
+export const UndoStateSchema: GenEnum<UndoState> = /*@__PURE__*/
   enumDesc(file_corvo_v1_step, 2);
 
 /**
@@ -1551,62 +1363,47 @@ export const WaitTriggerSchema: GenEnum<WaitTrigger> = /*@__PURE__*/
  */
 export enum StepAction {
   /**
-   * Continue with the handler.
+   * Run the functions in `run`, and go on with the handler.
    *
    * @generated from enum value: STEP_ACTION_UNSPECIFIED = 0;
    */
   UNSPECIFIED = 0,
 
   /**
-   * Send the same update again after `retry_after_ms`.
+   * Nothing has changed. Send the same update again after `retry_after_ms`.
    *
    * @generated from enum value: STEP_ACTION_RESEND = 1;
    */
   RESEND = 1,
 
   /**
-   * Stop the handler, and snooze the job for `retry_after_ms`.
+   * The update is invalid, and nothing has changed. Park the job with the error.
    *
-   * @generated from enum value: STEP_ACTION_SNOOZE = 2;
+   * @generated from enum value: STEP_ACTION_PARK = 2;
    */
-  SNOOZE = 2,
+  PARK = 2,
 
   /**
-   * Stop the handler, and fail the attempt with the error.
+   * The server has recorded `finish`, and starts no more steps under this lease. Let the running functions end, send
+   * their outcomes, and release the job.
    *
-   * @generated from enum value: STEP_ACTION_FAIL = 3;
+   * @generated from enum value: STEP_ACTION_STOP = 3;
    */
-  FAIL = 3,
+  STOP = 3,
 
   /**
-   * Stop the handler, and fail the job permanently, because another attempt would get the same error.
+   * The job has been suspended, which has ended the lease.
    *
-   * @generated from enum value: STEP_ACTION_DISCARD = 4;
+   * @generated from enum value: STEP_ACTION_SUSPENDED = 4;
    */
-  DISCARD = 4,
+  SUSPENDED = 4,
 
   /**
-   * Stop the handler, and report nothing, because the worker no longer has the job.
+   * The lease has ended for another reason. Abort the running functions, and report nothing.
    *
    * @generated from enum value: STEP_ACTION_LEASE_LOST = 5;
    */
   LEASE_LOST = 5,
-
-  /**
-   * Record the step as failed, because its result is too large to store. Use the error's message and the reason
-   * `TOO_LARGE`.
-   *
-   * @generated from enum value: STEP_ACTION_FAIL_STEP = 6;
-   */
-  FAIL_STEP = 6,
-
-  /**
-   * Stop the handler, and report nothing. This is not an error: the server has suspended the job, because its children
-   * must finish their cancellation before the handler undoes its own steps.
-   *
-   * @generated from enum value: STEP_ACTION_SUSPENDED = 7;
-   */
-  SUSPENDED = 7,
 }
 
 /**
@@ -1616,16 +1413,15 @@ export const StepActionSchema: GenEnum<StepAction> = /*@__PURE__*/
   enumDesc(file_corvo_v1_step, 3);
 
 /**
- * Records and lists the steps of jobs, and sends signals to jobs. A step has a name that is unique within its job. Once
- * a step has finished, its outcome never changes, so a handler that runs again can skip the work that it has done.
+ * Records and lists the steps of jobs, and sends signals to jobs. A step is recorded before it acts, under a name that
+ * is unique within its job, so a handler that runs again can skip the work that it has done.
  *
  * @generated from service corvo.v1.StepService
  */
 export const StepService: GenService<{
   /**
-   * Records steps for one or more running jobs, and suspends jobs that have to wait. The SDKs call this method for you.
-   * Each job's update is atomic, and succeeds or fails independently of the others. The request is safe to retry,
-   * because writing a step that is already recorded changes nothing.
+   * Records steps for one or more running jobs, and tells the worker which functions to run. The SDKs call this method
+   * for you. Each job's update is atomic, succeeds or fails independently of the others, and is safe to resend.
    *
    * @generated from rpc corvo.v1.StepService.WriteSteps
    */
@@ -1646,8 +1442,7 @@ export const StepService: GenService<{
   },
   /**
    * Lists the steps that `RetryJob` would run again with the same options, and the steps that it would keep. It changes
-   * nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return. For a job that
-   * has not finished, the response is empty.
+   * nothing. If the job's steps do not allow that retry, you get the error that `RetryJob` would return.
    *
    * @generated from rpc corvo.v1.StepService.PreviewRetry
    */
@@ -1657,11 +1452,10 @@ export const StepService: GenService<{
     output: typeof PreviewRetryResponseSchema;
   },
   /**
-   * Sends a signal to an unfinished job. The signal completes a step that is waiting for a signal of that name. If
-   * several steps are waiting, the signal goes to the step that the handler reached last. In a tie, the oldest step
-   * gets it. If no step is waiting, Corvo keeps the signal for the next step that waits for it. A finished job rejects
-   * signals with `WRONG_STATE`. A job that has no room for more unread signals of that name rejects them with
-   * `QUOTA_EXCEEDED`. A job can keep up to 1,000 signals and 4 MiB under one name.
+   * Sends a signal to an unfinished job. It completes the oldest step that is waiting for a signal of that name. If no
+   * step is waiting, Corvo keeps it for the next step that does. A job that has finished or is rolling back rejects
+   * signals with `WRONG_STATE`. A job can keep 1,000 unread signals and 4 MiB under one name, and rejects further ones
+   * with `QUOTA_EXCEEDED`.
    *
    * @generated from rpc corvo.v1.StepService.SignalJob
    */

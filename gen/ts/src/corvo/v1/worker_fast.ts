@@ -2940,6 +2940,8 @@ export class FetchRequestReader extends Reader {
   validateOnly = false;
   patternStart = 0;
   patternEnd = 0;
+  stopGraceMs = -0;
+  hasStopGraceMs = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -2957,6 +2959,8 @@ export class FetchRequestReader extends Reader {
     this.validateOnly = false;
     this.patternStart = 0;
     this.patternEnd = 0;
+    this.stopGraceMs = 0;
+    this.hasStopGraceMs = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3088,6 +3092,22 @@ export class FetchRequestReader extends Reader {
           this.patternEnd = pos += n;
           break;
         }
+        case 115: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 4) !== 0) this.hasUnknown = true;
+          seen |= 4;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.stopGraceMs = b;
+          } else {
+            this.pos = pos;
+            this.stopGraceMs = this.varint32();
+            pos = this.pos;
+          }
+          this.hasStopGraceMs = true;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 2) !== 0) this.hasUnknown = true;
@@ -3122,6 +3142,7 @@ export const FetchRequestTag = {
   requestId: 882,
   validateOnly: 1520,
   pattern: 906,
+  stopGraceMs: 920,
 } as const;
 
 /** What `encodeFetchRequest` writes. What is absent or zero is not written. */
@@ -3133,6 +3154,7 @@ export interface FetchRequestInit {
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
   pattern?: string | Uint8Array;
+  stopGraceMs?: number;
 }
 
 /** Writes the fields of corvo.v1.FetchRequest, without a length before them. */
@@ -3143,6 +3165,7 @@ export function encodeFetchRequest(w: Writer, init: FetchRequestInit): void {
   if (init.leaseDuration !== undefined && init.leaseDuration !== 0) putInt32(w, 32, init.leaseDuration);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 906, init.pattern);
+  if (init.stopGraceMs !== undefined) putUint32(w, 920, init.stopGraceMs);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -3182,8 +3205,6 @@ export class FetchResponseReader extends Reader {
   stepsCursorStart = 0;
   stepsCursorEnd = 0;
   attemptsBefore = 0;
-  outputPositionStart = 0;
-  outputPositionEnd = 0;
   idempotencyKeyStart = 0;
   idempotencyKeyEnd = 0;
   uniqueKeyStart = 0;
@@ -3194,6 +3215,9 @@ export class FetchResponseReader extends Reader {
   dueMs = -0;
   dueMsLo = -0;
   dueMsHi = -0;
+  undoingStart = 0;
+  undoingEnd = 0;
+  hasUndoing = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3234,8 +3258,6 @@ export class FetchResponseReader extends Reader {
     this.stepsCursorStart = 0;
     this.stepsCursorEnd = 0;
     this.attemptsBefore = 0;
-    this.outputPositionStart = 0;
-    this.outputPositionEnd = 0;
     this.idempotencyKeyStart = 0;
     this.idempotencyKeyEnd = 0;
     this.uniqueKeyStart = 0;
@@ -3246,6 +3268,9 @@ export class FetchResponseReader extends Reader {
     this.dueMs = 0;
     this.dueMsLo = 0;
     this.dueMsHi = 0;
+    this.undoingStart = 0;
+    this.undoingEnd = 0;
+    this.hasUndoing = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3579,7 +3604,7 @@ export class FetchResponseReader extends Reader {
           }
           break;
         }
-        case 142: {
+        case 143: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -3592,9 +3617,10 @@ export class FetchResponseReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.outputPositionEnd !== 0) this.hasUnknown = true;
-          this.outputPositionStart = pos;
-          this.outputPositionEnd = pos += n;
+          if (this.undoingEnd !== 0) this.hasUnknown = true;
+          this.undoingStart = pos;
+          this.undoingEnd = pos += n;
+          this.hasUndoing = true;
           break;
         }
         case 150: {
@@ -3700,11 +3726,11 @@ export const FetchResponseTag = {
   timeLimitMs: 1080,
   stepsCursor: 1122,
   attemptsBefore: 1128,
-  outputPosition: 1138,
   idempotencyKey: 1202,
   uniqueKey: 1210,
   batch: 1218,
   dueMs: 1224,
+  undoing: 1146,
 } as const;
 
 /** What `encodeFetchResponse` writes. What is absent or zero is not written. */
@@ -3727,16 +3753,17 @@ export interface FetchResponseInit {
   timeLimitMs?: number | bigint;
   stepsCursor?: string | Uint8Array;
   attemptsBefore?: number;
-  outputPosition?: string | Uint8Array;
   idempotencyKey?: string | Uint8Array;
   uniqueKey?: string | Uint8Array;
   batch?: JobBatchInit;
   dueMs?: number | bigint;
+  undoing?: UndoingInit;
 }
 
 let agentOfFetchResponse = 0;
 let flowOfFetchResponse = 0;
 let batchOfFetchResponse = 0;
+let undoingOfFetchResponse = 0;
 /** Writes the fields of corvo.v1.FetchResponse, without a length before them. */
 export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   if (init.found !== undefined && init.found) putBool(w, 8, init.found);
@@ -3765,7 +3792,11 @@ export function encodeFetchResponse(w: Writer, init: FetchResponseInit): void {
   if (init.timeLimitMs !== undefined && init.timeLimitMs != 0) putInt64OrBigInt(w, 1080, init.timeLimitMs);
   if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
   if (init.attemptsBefore !== undefined && init.attemptsBefore !== 0) putInt32(w, 1128, init.attemptsBefore);
-  if (init.outputPosition !== undefined && init.outputPosition.length > 0) putStringOrBytes(w, 1138, init.outputPosition);
+  if (init.undoing !== undefined) {
+    const at = beginMessage(w, 1146, undoingOfFetchResponse);
+    encodeUndoing(w, init.undoing);
+    undoingOfFetchResponse = endMessage(w, at);
+  }
   if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1202, init.idempotencyKey);
   if (init.uniqueKey !== undefined && init.uniqueKey.length > 0) putStringOrBytes(w, 1210, init.uniqueKey);
   if (init.batch !== undefined) {
@@ -3794,6 +3825,8 @@ export class FetchBatchRequestReader extends Reader {
   validateOnly = false;
   patternStart = 0;
   patternEnd = 0;
+  stopGraceMs = -0;
+  hasStopGraceMs = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -3814,6 +3847,8 @@ export class FetchBatchRequestReader extends Reader {
     this.validateOnly = false;
     this.patternStart = 0;
     this.patternEnd = 0;
+    this.stopGraceMs = 0;
+    this.hasStopGraceMs = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -3976,6 +4011,22 @@ export class FetchBatchRequestReader extends Reader {
           this.patternEnd = pos += n;
           break;
         }
+        case 115: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 16) !== 0) this.hasUnknown = true;
+          seen |= 16;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.stopGraceMs = b;
+          } else {
+            this.pos = pos;
+            this.stopGraceMs = this.varint32();
+            pos = this.pos;
+          }
+          this.hasStopGraceMs = true;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -4012,6 +4063,7 @@ export const FetchBatchRequestTag = {
   requestId: 882,
   validateOnly: 1520,
   pattern: 906,
+  stopGraceMs: 920,
 } as const;
 
 /** What `encodeFetchBatchRequest` writes. What is absent or zero is not written. */
@@ -4025,6 +4077,7 @@ export interface FetchBatchRequestInit {
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
   pattern?: string | Uint8Array;
+  stopGraceMs?: number;
 }
 
 /** Writes the fields of corvo.v1.FetchBatchRequest, without a length before them. */
@@ -4037,6 +4090,7 @@ export function encodeFetchBatchRequest(w: Writer, init: FetchBatchRequestInit):
   if (init.freeSlots !== undefined) putUint32(w, 808, init.freeSlots);
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.pattern !== undefined && init.pattern.length > 0) putStringOrBytes(w, 906, init.pattern);
+  if (init.stopGraceMs !== undefined) putUint32(w, 920, init.stopGraceMs);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -4076,8 +4130,6 @@ export class FetchBatchJobReader extends Reader {
   stepsCursorStart = 0;
   stepsCursorEnd = 0;
   attemptsBefore = 0;
-  outputPositionStart = 0;
-  outputPositionEnd = 0;
   idempotencyKeyStart = 0;
   idempotencyKeyEnd = 0;
   uniqueKeyStart = 0;
@@ -4088,6 +4140,9 @@ export class FetchBatchJobReader extends Reader {
   dueMs = -0;
   dueMsLo = -0;
   dueMsHi = -0;
+  undoingStart = 0;
+  undoingEnd = 0;
+  hasUndoing = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -4128,8 +4183,6 @@ export class FetchBatchJobReader extends Reader {
     this.stepsCursorStart = 0;
     this.stepsCursorEnd = 0;
     this.attemptsBefore = 0;
-    this.outputPositionStart = 0;
-    this.outputPositionEnd = 0;
     this.idempotencyKeyStart = 0;
     this.idempotencyKeyEnd = 0;
     this.uniqueKeyStart = 0;
@@ -4140,6 +4193,9 @@ export class FetchBatchJobReader extends Reader {
     this.dueMs = 0;
     this.dueMsLo = 0;
     this.dueMsHi = 0;
+    this.undoingStart = 0;
+    this.undoingEnd = 0;
+    this.hasUndoing = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -4473,7 +4529,7 @@ export class FetchBatchJobReader extends Reader {
           }
           break;
         }
-        case 142: {
+        case 143: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
           if (n < 128) pos++;
@@ -4486,9 +4542,10 @@ export class FetchBatchJobReader extends Reader {
             pos = this.pos;
           }
           if (n > end - pos) truncated(pos);
-          if (this.outputPositionEnd !== 0) this.hasUnknown = true;
-          this.outputPositionStart = pos;
-          this.outputPositionEnd = pos += n;
+          if (this.undoingEnd !== 0) this.hasUnknown = true;
+          this.undoingStart = pos;
+          this.undoingEnd = pos += n;
+          this.hasUndoing = true;
           break;
         }
         case 150: {
@@ -4594,11 +4651,11 @@ export const FetchBatchJobTag = {
   timeLimitMs: 1080,
   stepsCursor: 1122,
   attemptsBefore: 1128,
-  outputPosition: 1138,
   idempotencyKey: 1202,
   uniqueKey: 1210,
   batch: 1218,
   dueMs: 1224,
+  undoing: 1146,
 } as const;
 
 /** What `encodeFetchBatchJob` writes. What is absent or zero is not written. */
@@ -4621,16 +4678,17 @@ export interface FetchBatchJobInit {
   timeLimitMs?: number | bigint;
   stepsCursor?: string | Uint8Array;
   attemptsBefore?: number;
-  outputPosition?: string | Uint8Array;
   idempotencyKey?: string | Uint8Array;
   uniqueKey?: string | Uint8Array;
   batch?: JobBatchInit;
   dueMs?: number | bigint;
+  undoing?: UndoingInit;
 }
 
 let agentOfFetchBatchJob = 0;
 let flowOfFetchBatchJob = 0;
 let batchOfFetchBatchJob = 0;
+let undoingOfFetchBatchJob = 0;
 /** Writes the fields of corvo.v1.FetchBatchJob, without a length before them. */
 export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
@@ -4659,7 +4717,11 @@ export function encodeFetchBatchJob(w: Writer, init: FetchBatchJobInit): void {
   if (init.startNow !== undefined && init.startNow) putBool(w, 1088, init.startNow);
   if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
   if (init.attemptsBefore !== undefined && init.attemptsBefore !== 0) putInt32(w, 1128, init.attemptsBefore);
-  if (init.outputPosition !== undefined && init.outputPosition.length > 0) putStringOrBytes(w, 1138, init.outputPosition);
+  if (init.undoing !== undefined) {
+    const at = beginMessage(w, 1146, undoingOfFetchBatchJob);
+    encodeUndoing(w, init.undoing);
+    undoingOfFetchBatchJob = endMessage(w, at);
+  }
   if (init.idempotencyKey !== undefined && init.idempotencyKey.length > 0) putStringOrBytes(w, 1202, init.idempotencyKey);
   if (init.uniqueKey !== undefined && init.uniqueKey.length > 0) putStringOrBytes(w, 1210, init.uniqueKey);
   if (init.batch !== undefined) {
@@ -5007,6 +5069,8 @@ export class AckRequestReader extends Reader {
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  resultErrorStart = 0;
+  resultErrorEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -5045,6 +5109,8 @@ export class AckRequestReader extends Reader {
     this.exitReasonEnd = 0;
     this.artifactsCount = 0;
     this.limitsCount = 0;
+    this.resultErrorStart = 0;
+    this.resultErrorEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -5362,6 +5428,24 @@ export class AckRequestReader extends Reader {
           this.artifactsEnd[i] = pos += n;
           break;
         }
+        case 151: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultErrorEnd !== 0) this.hasUnknown = true;
+          this.resultErrorStart = pos;
+          this.resultErrorEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 4) !== 0) this.hasUnknown = true;
@@ -5406,6 +5490,7 @@ export const AckRequestTag = {
   exitReason: 1050,
   artifacts: 1202,
   limits: 1122,
+  resultError: 1210,
 } as const;
 
 /** What `encodeAckRequest` writes. What is absent or zero is not written. */
@@ -5427,6 +5512,7 @@ export interface AckRequestInit {
   exitReason?: string | Uint8Array;
   artifacts?: readonly JobArtifactInit[];
   limits?: readonly LimitReportInit[];
+  resultError?: string | Uint8Array;
 }
 
 let usageOfAckRequest = 0;
@@ -5466,6 +5552,7 @@ export function encodeAckRequest(w: Writer, init: AckRequestInit): void {
       artifactsOfAckRequest = endMessage(w, at);
     }
   }
+  if (init.resultError !== undefined && init.resultError.length > 0) putStringOrBytes(w, 1210, init.resultError);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -5705,6 +5792,8 @@ export class AckBatchItemReader extends Reader {
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  resultErrorStart = 0;
+  resultErrorEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -5734,6 +5823,8 @@ export class AckBatchItemReader extends Reader {
     this.stepStatusEnd = 0;
     this.artifactsCount = 0;
     this.limitsCount = 0;
+    this.resultErrorStart = 0;
+    this.resultErrorEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -5979,6 +6070,24 @@ export class AckBatchItemReader extends Reader {
           this.artifactsEnd[i] = pos += n;
           break;
         }
+        case 151: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultErrorEnd !== 0) this.hasUnknown = true;
+          this.resultErrorStart = pos;
+          this.resultErrorEnd = pos += n;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -6002,6 +6111,7 @@ export const AckBatchItemTag = {
   stepStatus: 1042,
   artifacts: 1202,
   limits: 1122,
+  resultError: 1210,
 } as const;
 
 /** What `encodeAckBatchItem` writes. What is absent or zero is not written. */
@@ -6018,6 +6128,7 @@ export interface AckBatchItemInit {
   stepStatus?: string | Uint8Array;
   artifacts?: readonly JobArtifactInit[];
   limits?: readonly LimitReportInit[];
+  resultError?: string | Uint8Array;
 }
 
 let usageOfAckBatchItem = 0;
@@ -6053,6 +6164,7 @@ export function encodeAckBatchItem(w: Writer, init: AckBatchItemInit): void {
       artifactsOfAckBatchItem = endMessage(w, at);
     }
   }
+  if (init.resultError !== undefined && init.resultError.length > 0) putStringOrBytes(w, 1210, init.resultError);
 }
 
 /** Reads corvo.v1.AckBatchRequest. */
@@ -6347,6 +6459,8 @@ export class LifecycleStreamRequestReader extends Reader {
   hasQueueSet = false;
   queueSetIdStart = 0;
   queueSetIdEnd = 0;
+  stopGraceMs = -0;
+  hasStopGraceMs = false;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -6381,6 +6495,8 @@ export class LifecycleStreamRequestReader extends Reader {
     this.hasQueueSet = false;
     this.queueSetIdStart = 0;
     this.queueSetIdEnd = 0;
+    this.stopGraceMs = 0;
+    this.hasStopGraceMs = false;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -6678,6 +6794,22 @@ export class LifecycleStreamRequestReader extends Reader {
           this.queueSetIdEnd = pos += n;
           break;
         }
+        case 115: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 64) !== 0) this.hasUnknown = true;
+          seen |= 64;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.stopGraceMs = b;
+          } else {
+            this.pos = pos;
+            this.stopGraceMs = this.varint32();
+            pos = this.pos;
+          }
+          this.hasStopGraceMs = true;
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -6704,6 +6836,7 @@ export const LifecycleStreamRequestTag = {
   watchLeases: 896,
   queueSet: 906,
   queueSetId: 914,
+  stopGraceMs: 920,
 } as const;
 
 /** What `encodeLifecycleStreamRequest` writes. What is absent or zero is not written. */
@@ -6723,6 +6856,7 @@ export interface LifecycleStreamRequestInit {
   watchLeases?: number | bigint;
   queueSet?: QueueSetInit;
   queueSetId?: string | Uint8Array;
+  stopGraceMs?: number;
 }
 
 let acksOfLifecycleStreamRequest = 0;
@@ -6761,6 +6895,7 @@ export function encodeLifecycleStreamRequest(w: Writer, init: LifecycleStreamReq
     queueSetOfLifecycleStreamRequest = endMessage(w, at);
   }
   if (init.queueSetId !== undefined && init.queueSetId.length > 0) putStringOrBytes(w, 914, init.queueSetId);
+  if (init.stopGraceMs !== undefined) putUint32(w, 920, init.stopGraceMs);
 }
 
 /** Reads corvo.v1.QueueSet. */
@@ -8778,6 +8913,171 @@ export function encodeFrameError(w: Writer, init: FrameErrorInit): void {
   if (init.retryAfterMs !== undefined && init.retryAfterMs !== 0) putUint32(w, 40, init.retryAfterMs);
 }
 
+/** Reads corvo.v1.Undoing. */
+export class UndoingReader extends Reader {
+  jobIdStart = 0;
+  jobIdEnd = 0;
+  nameStart = 0;
+  nameEnd = 0;
+  keyStart = 0;
+  keyEnd = 0;
+  completed = false;
+  resultJsonStart = 0;
+  resultJsonEnd = 0;
+
+  read(buf: Uint8Array, start = 0, end = buf.length): this {
+    this.buf = buf;
+    this.start = start;
+    this.end = end;
+    this.hasUnknown = false;
+    this.jobIdStart = 0;
+    this.jobIdEnd = 0;
+    this.nameStart = 0;
+    this.nameEnd = 0;
+    this.keyStart = 0;
+    this.keyEnd = 0;
+    this.completed = false;
+    this.resultJsonStart = 0;
+    this.resultJsonEnd = 0;
+    let seen = 0;
+    let pos = start;
+    while (pos < end) {
+      let tag = buf[pos++];
+      if (tag > 127) {
+        const b = pos < end ? buf[pos] : 128;
+        if (b < 128) {
+          tag = (tag & 127) | (b << 7);
+          pos++;
+        } else {
+          this.pos = pos - 1;
+          tag = this.tag();
+          pos = this.pos;
+        }
+      }
+      switch (tag >>> 3) {
+        case 1: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.jobIdEnd !== 0) this.hasUnknown = true;
+          this.jobIdStart = pos;
+          this.jobIdEnd = pos += n;
+          break;
+        }
+        case 2: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.nameEnd !== 0) this.hasUnknown = true;
+          this.nameStart = pos;
+          this.nameEnd = pos += n;
+          break;
+        }
+        case 3: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.keyEnd !== 0) this.hasUnknown = true;
+          this.keyStart = pos;
+          this.keyEnd = pos += n;
+          break;
+        }
+        case 4: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.completed = b !== 0;
+          } else {
+            this.pos = pos;
+            this.varint64();
+            this.completed = this.lo !== 0 || this.hi !== 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 5: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultJsonEnd !== 0) this.hasUnknown = true;
+          this.resultJsonStart = pos;
+          this.resultJsonEnd = pos += n;
+          break;
+        }
+        default:
+          pos = this.unknown(tag, pos);
+      }
+    }
+    return this;
+  }
+}
+
+/** Tags of corvo.v1.Undoing for the put functions. */
+export const UndoingTag = {
+  jobId: 10,
+  name: 18,
+  key: 26,
+  completed: 32,
+  resultJson: 42,
+} as const;
+
+/** What `encodeUndoing` writes. What is absent or zero is not written. */
+export interface UndoingInit {
+  jobId?: string | Uint8Array;
+  name?: string | Uint8Array;
+  key?: string | Uint8Array;
+  completed?: boolean;
+  resultJson?: string | Uint8Array;
+}
+
+/** Writes the fields of corvo.v1.Undoing, without a length before them. */
+export function encodeUndoing(w: Writer, init: UndoingInit): void {
+  if (init.jobId !== undefined && init.jobId.length > 0) putStringOrBytes(w, 10, init.jobId);
+  if (init.name !== undefined && init.name.length > 0) putStringOrBytes(w, 18, init.name);
+  if (init.key !== undefined && init.key.length > 0) putStringOrBytes(w, 26, init.key);
+  if (init.completed !== undefined && init.completed) putBool(w, 32, init.completed);
+  if (init.resultJson !== undefined && init.resultJson.length > 0) putStringOrBytes(w, 42, init.resultJson);
+}
+
 /** Reads corvo.v1.FailRequest. */
 export class FailRequestReader extends Reader {
   jobIdStart = 0;
@@ -8803,6 +9103,10 @@ export class FailRequestReader extends Reader {
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  reason = 0;
+  failedStepsCount = 0;
+  failedStepsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
+  failedStepsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -8830,6 +9134,8 @@ export class FailRequestReader extends Reader {
     this.hasRetryAfterMs = false;
     this.final = false;
     this.limitsCount = 0;
+    this.reason = 0;
+    this.failedStepsCount = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -9012,6 +9318,43 @@ export class FailRequestReader extends Reader {
           }
           break;
         }
+        case 122: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 32) !== 0) this.hasUnknown = true;
+          seen |= 32;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.reason = b;
+          } else {
+            this.pos = pos;
+            this.reason = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
+        case 123: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          const i = this.failedStepsCount++;
+          if (i === this.failedStepsStart.length) {
+            this.failedStepsStart = grown(this.failedStepsStart);
+            this.failedStepsEnd = grown(this.failedStepsEnd);
+          }
+          this.failedStepsStart[i] = pos;
+          this.failedStepsEnd[i] = pos += n;
+          break;
+        }
         case 140: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -9072,6 +9415,8 @@ export const FailRequestTag = {
   retryAfterMs: 960,
   final: 968,
   limits: 1122,
+  reason: 976,
+  failedSteps: 986,
 } as const;
 
 /** What `encodeFailRequest` writes. What is absent or zero is not written. */
@@ -9087,6 +9432,8 @@ export interface FailRequestInit {
   retryAfterMs?: number | bigint;
   final?: boolean;
   limits?: readonly LimitReportInit[];
+  reason?: number;
+  failedSteps?: readonly (string | Uint8Array)[];
 }
 
 let limitsOfFailRequest = 0;
@@ -9101,6 +9448,8 @@ export function encodeFailRequest(w: Writer, init: FailRequestInit): void {
   if (init.requestId !== undefined && init.requestId.length > 0) putStringOrBytes(w, 882, init.requestId);
   if (init.retryAfterMs !== undefined) putInt64OrBigInt(w, 960, init.retryAfterMs);
   if (init.final !== undefined && init.final) putBool(w, 968, init.final);
+  if (init.reason !== undefined && init.reason !== 0) putInt32(w, 976, init.reason);
+  if (init.failedSteps !== undefined) for (const one of init.failedSteps) putStringOrBytes(w, 986, one);
   if (init.limits !== undefined) {
     for (const one of init.limits) {
       const at = beginMessage(w, 1122, limitsOfFailRequest);
@@ -9266,6 +9615,8 @@ export class CommitRequestReader extends Reader {
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
+  resultErrorStart = 0;
+  resultErrorEnd = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -9299,6 +9650,8 @@ export class CommitRequestReader extends Reader {
     this.requestIdEnd = 0;
     this.validateOnly = false;
     this.limitsCount = 0;
+    this.resultErrorStart = 0;
+    this.resultErrorEnd = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -9578,6 +9931,24 @@ export class CommitRequestReader extends Reader {
           this.limitsEnd[i] = pos += n;
           break;
         }
+        case 151: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultErrorEnd !== 0) this.hasUnknown = true;
+          this.resultErrorStart = pos;
+          this.resultErrorEnd = pos += n;
+          break;
+        }
         case 190: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
           if ((seen & 8) !== 0) this.hasUnknown = true;
@@ -9620,6 +9991,7 @@ export const CommitRequestTag = {
   requestId: 882,
   validateOnly: 1520,
   limits: 1122,
+  resultError: 1210,
 } as const;
 
 /** What `encodeCommitRequest` writes. What is absent or zero is not written. */
@@ -9639,6 +10011,7 @@ export interface CommitRequestInit {
   requestId?: string | Uint8Array;
   validateOnly?: boolean;
   limits?: readonly LimitReportInit[];
+  resultError?: string | Uint8Array;
 }
 
 let usageOfCommitRequest = 0;
@@ -9676,6 +10049,7 @@ export function encodeCommitRequest(w: Writer, init: CommitRequestInit): void {
       limitsOfCommitRequest = endMessage(w, at);
     }
   }
+  if (init.resultError !== undefined && init.resultError.length > 0) putStringOrBytes(w, 1210, init.resultError);
   if (init.validateOnly !== undefined && init.validateOnly) putBool(w, 1520, init.validateOnly);
 }
 
@@ -9932,7 +10306,6 @@ export class ReleaseRequestReader extends Reader {
   reasonEnd = 0;
   countAttempt = false;
   unstarted = false;
-  betweenSteps = false;
   limitsCount = 0;
   limitsStart: Int32Array<ArrayBuffer> = new Int32Array(8);
   limitsEnd: Int32Array<ArrayBuffer> = new Int32Array(8);
@@ -9963,7 +10336,6 @@ export class ReleaseRequestReader extends Reader {
     this.reasonEnd = 0;
     this.countAttempt = false;
     this.unstarted = false;
-    this.betweenSteps = false;
     this.limitsCount = 0;
     let seen = 0;
     let pos = start;
@@ -10178,22 +10550,6 @@ export class ReleaseRequestReader extends Reader {
           }
           break;
         }
-        case 127: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 128) !== 0) this.hasUnknown = true;
-          seen |= 128;
-          const b = pos < end ? buf[pos] : 255;
-          if (b < 128) {
-            pos++;
-            this.betweenSteps = b !== 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.betweenSteps = this.lo !== 0 || this.hi !== 0;
-            pos = this.pos;
-          }
-          break;
-        }
         case 140: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -10255,7 +10611,6 @@ export const ReleaseRequestTag = {
   reason: 978,
   countAttempt: 984,
   unstarted: 992,
-  betweenSteps: 1016,
   limits: 1122,
 } as const;
 
@@ -10273,7 +10628,6 @@ export interface ReleaseRequestInit {
   reason?: string | Uint8Array;
   countAttempt?: boolean;
   unstarted?: boolean;
-  betweenSteps?: boolean;
   limits?: readonly LimitReportInit[];
 }
 
@@ -10291,7 +10645,6 @@ export function encodeReleaseRequest(w: Writer, init: ReleaseRequestInit): void 
   if (init.reason !== undefined && init.reason.length > 0) putStringOrBytes(w, 978, init.reason);
   if (init.countAttempt !== undefined && init.countAttempt) putBool(w, 984, init.countAttempt);
   if (init.unstarted !== undefined && init.unstarted) putBool(w, 992, init.unstarted);
-  if (init.betweenSteps !== undefined && init.betweenSteps) putBool(w, 1016, init.betweenSteps);
   if (init.limits !== undefined) {
     for (const one of init.limits) {
       const at = beginMessage(w, 1122, limitsOfReleaseRequest);
@@ -10986,6 +11339,7 @@ export class HeartbeatJobResponseReader extends Reader {
   hasLeaseExpiresAt = false;
   stepsCursorStart = 0;
   stepsCursorEnd = 0;
+  stop = 0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -11002,6 +11356,7 @@ export class HeartbeatJobResponseReader extends Reader {
     this.hasLeaseExpiresAt = false;
     this.stepsCursorStart = 0;
     this.stepsCursorEnd = 0;
+    this.stop = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -11095,6 +11450,21 @@ export class HeartbeatJobResponseReader extends Reader {
           this.hasLeaseExpiresAt = true;
           break;
         }
+        case 103: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2) !== 0) this.hasUnknown = true;
+          seen |= 2;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.stop = b;
+          } else {
+            this.pos = pos;
+            this.stop = this.varint32() | 0;
+            pos = this.pos;
+          }
+          break;
+        }
         case 140: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -11129,6 +11499,7 @@ export const HeartbeatJobResponseTag = {
   budgetExceeded: 808,
   leaseExpiresAt: 818,
   stepsCursor: 1122,
+  stop: 824,
 } as const;
 
 /** What `encodeHeartbeatJobResponse` writes. What is absent or zero is not written. */
@@ -11138,6 +11509,7 @@ export interface HeartbeatJobResponseInit {
   budgetExceeded?: boolean;
   leaseExpiresAt?: TimestampInit;
   stepsCursor?: string | Uint8Array;
+  stop?: number;
 }
 
 let leaseExpiresAtOfHeartbeatJobResponse = 0;
@@ -11151,6 +11523,7 @@ export function encodeHeartbeatJobResponse(w: Writer, init: HeartbeatJobResponse
     encodeTimestamp(w, init.leaseExpiresAt);
     leaseExpiresAtOfHeartbeatJobResponse = endMessage(w, at);
   }
+  if (init.stop !== undefined && init.stop !== 0) putInt32(w, 824, init.stop);
   if (init.stepsCursor !== undefined && init.stepsCursor.length > 0) putStringOrBytes(w, 1122, init.stepsCursor);
 }
 

@@ -77,6 +77,7 @@ from .types_gen import (
     AuditEntry,
     AuditMetadata,
     ServerInfo,
+    RetryJobResult,
     JobFilter,
     JobCounts,
     JobCount,
@@ -129,6 +130,7 @@ from .types_gen import (
     WebhookDelivery,
     Restored,
     Artifact,
+    Undoing,
     JobBatch,
     BatchCounts,
     JobInfo,
@@ -173,6 +175,7 @@ from .types_gen import (
     decode_audit_entry,
     decode_audit_metadata,
     decode_server_info,
+    decode_retry_job_result,
     encode_job_filter,
     decode_job_counts,
     decode_job_count,
@@ -225,6 +228,7 @@ from .types_gen import (
     decode_webhook_delivery,
     decode_restored,
     decode_artifact,
+    decode_undoing,
     decode_job_batch,
     decode_batch_counts,
     decode_job_info,
@@ -1430,7 +1434,7 @@ class Webhooks(Calls):
         request = webhook_pb2.SetWebhookRequest(
             url=url,
             id=None if id is None else convert.not_empty("id", id),
-            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap", "*"]) for item in convert.items("events", events)],
+            events=None if events is None else [convert.one_of("events", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap", "*"]) for item in convert.items("events", events)],
             secret=secret,
             enabled=enabled,
             retry_limit=None if retry_limit is None else convert.whole("retry_limit", retry_limit, 0, 100),
@@ -1938,95 +1942,73 @@ class ClientBase(Calls):
         result: ServerInfo = decode_server_info(response)
         return result
 
-    async def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> str | None:
-        """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-        back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
-        request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
-        fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that
-        finished while it was waiting for approval, is held again. Steps that called child jobs resume the same
-        children. You can retry a finished child job that is not detached only if it is dead or cancelled. Its
-        parent must still be waiting for it, or be suspended without having acted on its failure. Otherwise the
-        request fails with `WRONG_STATE`, unless the retry only continues to undo the child's steps. You cannot
-        retry such a child at all while its parent has a hold other than a question. If the job has steps,
-        `preview_retry` tells you which of them will run again.
+    async def retry(self, job_id: JobRef, *, if_state: Sequence[JobState] | None = None, as_new: bool | None = None, from_step: str | None = None, skip_undo: bool | None = None, request_id: str | None = None) -> RetryJobResult:
+        """Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
+        attempts back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you
+        expect. The request fails with `WRONG_STATE` if the job is pending, active or held, and with
+        `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected is held again.
+
+        A workflow continues with the same keys and children, and only the steps whose failures ended it run
+        again. If it has completed or has run an undo, you can only retry it with `as_new`. A finished child or
+        undo job continues when you retry its parent.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
-            from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. The removed steps get new idempotency keys by the same
-                rule as with `from_start`. You need `force` if a removed step may have undone a step that is
-                kept, for example if the retry removes a refund and keeps the charge. By default, a job continues
-                after its completed steps. Such a plain retry fails with `WRONG_STATE` if a job with steps has
-                completed or has finished rolling back. It can also fail if the handler ran further steps after a
-                failure or cancellation, because those steps may have undone earlier work.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. A step
-                whose function has completed gets a new idempotency key, so other services perform its action
-                again. A step whose function failed or was cancelled gets a new key if the handler went on to
-                further steps afterwards.
-            keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
-                runs again, and later steps do not. If the named step started a child job and has not completed,
-                the same child resumes and no new child starts. Without `from_step`, the job continues after its
-                recorded steps. It does so even if it has completed, or if its handler ran further steps after a
-                failure or cancellation. You need the permission `jobs:approve`, because the steps that are kept
-                may rely on a result that the retry changes.
-            force: Lets the retry go ahead although some of the job's work may not have been undone. With
-                `from_start` or `from_step`, that work is repeated. For example, a card whose refund failed can
-                be charged again. Without `from_start` or `from_step`, `force` continues a rollback that has
-                stopped because child jobs did not undo their steps. The steps that started those children are
-                not undone either. Set `force` only if nothing is left to undo, or if you have undone it in
-                another way. If you combine `force` with `from_step`, you must also be sure that none of the
-                steps that the retry keeps was undone. You need the permission `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
                 that has just completed. If you list `active`, a running job is taken from its worker, and can
                 start again before its handler has stopped. The list can have at most 16 items.
+            as_new: Enqueues a finished job's payload and options as a new job, whose steps have new keys and
+                therefore act again. The old job then points to the new one, and cannot be retried any more. You
+                need the permission `jobs:approve`.
+            from_step: Gives the new job the results, undos and points of no return of the steps before this
+                one. It requires `as_new`, must name a step outside of groups, and is rejected if one of those
+                earlier steps was undone.
+            skip_undo: Gives up the undo that has parked the job, and continues the rollback. You need the
+                permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
-
-        Returns:
-            Why the job is held after the retry. The job runs only when that hold has ended, for example
-            through `approve`. The field is empty if the job is not held.
         """
         request = job_pb2.RetryJobRequest(
             job_id=job_ref_text(job_id),
+            if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
+            as_new=as_new,
             from_step=None if from_step is None else convert.not_empty("from_step", from_step),
-            from_start=from_start,
-            keep_steps=keep_steps,
-            force=force,
-            if_state=None if if_state is None else [convert.one_of("if_state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]) for item in convert.items("if_state", convert.not_empty("if_state", if_state))],
+            skip_undo=skip_undo,
         )
         response = await self._change(request, job_pb2.RetryJobResponse, request_id)
-        result: str | None = response.hold_reason or None
+        result: RetryJobResult = decode_retry_job_result(response)
         return result
 
-    async def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
-        """Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
-        step's question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is
-        running, its worker finds out with the next heartbeat at the latest. If the job has recorded steps, its
-        handler first gets the chance to undo their work, for example to refund a charge. The job stays
-        unfinished until then, unless you set `force`. Without `force`, running step functions are not
-        interrupted. A job with recorded steps can be cancelled whatever is holding it, provided that you do not
-        set `force`. Its handler can undo the steps only after the hold has ended.
+    async def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, request_id: str | None = None) -> CancelStatus:
+        """Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held
+        for review has to be rejected instead, unless it is a workflow.
+
+        A workflow starts no more steps. When its running functions and its children have ended, it runs its
+        undos. The request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of
+        no return.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            force: Immediately stops a job that has steps, along with its children. By default its handler
-                receives the cancellation first, so that it can undo its steps.
+            force: Stops a workflow and its children immediately, and leaves their work in place. No undo
+                runs.
+            undo_anyway: Rolls a workflow back although it has passed a point of no return. You need the
+                permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
             `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job
             without steps, `cancelling` means that the job is already cancelled and its worker has yet to
-            find out. Without `force`, a job with steps stays unfinished while its handler undoes the work of
-            those steps.
+            find out. Without `force`, a job with steps stays unfinished until it has rolled back.
         """
         request = job_pb2.CancelJobRequest(
             job_id=job_ref_text(job_id),
             note=note,
             force=force,
+            undo_anyway=undo_anyway,
         )
         response = await self._change(request, job_pb2.CancelJobResponse, request_id)
         result: CancelStatus = convert.word(response.status)
@@ -2141,17 +2123,19 @@ class ClientBase(Calls):
         )
         await self._change(request, job_pb2.ChangeJobPriorityResponse, request_id)
 
-    async def delete(self, job_id: JobRef, *, request_id: str | None = None) -> None:
+    async def delete(self, job_id: JobRef, *, force: bool | None = None, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
+            force: Deletes an unfinished workflow although it has undos, which then never run.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
         request = job_pb2.DeleteJobRequest(
             job_id=job_ref_text(job_id),
+            force=force,
         )
         await self._change(request, job_pb2.DeleteJobResponse, request_id)
 
@@ -2174,7 +2158,7 @@ class ClientBase(Calls):
             limit=None if limit is None else convert.whole("limit", limit, 1, 1000),
             queues=None if queues is None else [item for item in convert.items("queues", queues)],
             job_ids=None if job_ids is None else [item for item in convert.items("job_ids", job_ids)],
-            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "gap"]) for item in convert.items("types", types)],
+            types=None if types is None else [convert.one_of("types", item, ["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked", "gap"]) for item in convert.items("types", types)],
         )
         response = await self._connection.call(request, event_pb2.ListEventsResponse)
         result: EventPage = decode_event_page(response)
@@ -2297,24 +2281,19 @@ class ClientBase(Calls):
         result: Demand = decode_demand(response)
         return result
 
-    async def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
+    async def preview_retry(self, job_id: JobRef, *, as_new: bool | None = None, from_step: str | None = None) -> PreviewRetryResult:
         """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
         changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
-        For a job that has not finished, the response is empty.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
-            from_step: Previews a retry from this step.
-            from_start: Previews a retry from the beginning.
-            keep_steps: Previews a retry that keeps the results of all steps except the one in `from_step`.
-            force: Previews a retry that goes ahead although some of the job's work may not have been undone.
+            as_new: Previews a retry as a new job.
+            from_step: Previews a new job that starts at this step. It requires `as_new`.
         """
         request = step_pb2.PreviewRetryRequest(
             job_id=job_ref_text(job_id),
+            as_new=as_new,
             from_step=from_step,
-            from_start=from_start,
-            keep_steps=keep_steps,
-            force=force,
         )
         response = await self._connection.call(request, step_pb2.PreviewRetryResponse)
         result: PreviewRetryResult = decode_preview_retry_result(response)
@@ -3637,82 +3616,60 @@ class SyncClientBase(SyncCalls):
         """Returns the server's version and limits. You do not need credentials to call this method."""
         return run(self._calls.server_info())
 
-    def retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None, if_state: Sequence[JobState] | None = None, request_id: str | None = None) -> str | None:
-        """Makes a job ready to run now and restarts its expiry period. A finished job gets all of its attempts
-        back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect. The
-        request fails with `WRONG_STATE` if the job is pending, is active or has a hold other than a question. It
-        fails with `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected, or that
-        finished while it was waiting for approval, is held again. Steps that called child jobs resume the same
-        children. You can retry a finished child job that is not detached only if it is dead or cancelled. Its
-        parent must still be waiting for it, or be suspended without having acted on its failure. Otherwise the
-        request fails with `WRONG_STATE`, unless the retry only continues to undo the child's steps. You cannot
-        retry such a child at all while its parent has a hold other than a question. If the job has steps,
-        `preview_retry` tells you which of them will run again.
+    def retry(self, job_id: JobRef, *, if_state: Sequence[JobState] | None = None, as_new: bool | None = None, from_step: str | None = None, skip_undo: bool | None = None, request_id: str | None = None) -> RetryJobResult:
+        """Makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
+        attempts back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you
+        expect. The request fails with `WRONG_STATE` if the job is pending, active or held, and with
+        `ALREADY_EXISTS` if another job now holds the unique key. A job that was rejected is held again.
+
+        A workflow continues with the same keys and children, and only the steps whose failures ended it run
+        again. If it has completed or has run an undo, you can only retry it with `as_new`. A finished child or
+        undo job continues when you retry its parent.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
-            from_step: Runs a finished job again from this step, by removing the step's record and the
-                records of all steps that followed it. The removed steps get new idempotency keys by the same
-                rule as with `from_start`. You need `force` if a removed step may have undone a step that is
-                kept, for example if the retry removes a refund and keeps the charge. By default, a job continues
-                after its completed steps. Such a plain retry fails with `WRONG_STATE` if a job with steps has
-                completed or has finished rolling back. It can also fail if the handler ran further steps after a
-                failure or cancellation, because those steps may have undone earlier work.
-            from_start: Runs a finished job again from the beginning, by removing all of its steps. A step
-                whose function has completed gets a new idempotency key, so other services perform its action
-                again. A step whose function failed or was cancelled gets a new key if the handler went on to
-                further steps afterwards.
-            keep_steps: Keeps the records of all steps that you do not name. With `from_step`, only that step
-                runs again, and later steps do not. If the named step started a child job and has not completed,
-                the same child resumes and no new child starts. Without `from_step`, the job continues after its
-                recorded steps. It does so even if it has completed, or if its handler ran further steps after a
-                failure or cancellation. You need the permission `jobs:approve`, because the steps that are kept
-                may rely on a result that the retry changes.
-            force: Lets the retry go ahead although some of the job's work may not have been undone. With
-                `from_start` or `from_step`, that work is repeated. For example, a card whose refund failed can
-                be charged again. Without `from_start` or `from_step`, `force` continues a rollback that has
-                stopped because child jobs did not undo their steps. The steps that started those children are
-                not undone either. Set `force` only if nothing is left to undo, or if you have undone it in
-                another way. If you combine `force` with `from_step`, you must also be sure that none of the
-                steps that the retry keeps was undone. You need the permission `jobs:approve`.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
                 that has just completed. If you list `active`, a running job is taken from its worker, and can
                 start again before its handler has stopped. The list can have at most 16 items.
+            as_new: Enqueues a finished job's payload and options as a new job, whose steps have new keys and
+                therefore act again. The old job then points to the new one, and cannot be retried any more. You
+                need the permission `jobs:approve`.
+            from_step: Gives the new job the results, undos and points of no return of the steps before this
+                one. It requires `as_new`, must name a step outside of groups, and is rejected if one of those
+                earlier steps was undone.
+            skip_undo: Gives up the undo that has parked the job, and continues the rollback. You need the
+                permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
-
-        Returns:
-            Why the job is held after the retry. The job runs only when that hold has ended, for example
-            through `approve`. The field is empty if the job is not held.
         """
-        return run(self._calls.retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force, if_state=if_state, request_id=request_id))
+        return run(self._calls.retry(job_id, if_state=if_state, as_new=as_new, from_step=from_step, skip_undo=skip_undo, request_id=request_id))
 
-    def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, request_id: str | None = None) -> CancelStatus:
-        """Cancels a pending, scheduled, retrying or active job. You can also cancel a job that is held only by a
-        step's question, by a budget, or because it failed in a sequence with `hold_on_failure`. If the job is
-        running, its worker finds out with the next heartbeat at the latest. If the job has recorded steps, its
-        handler first gets the chance to undo their work, for example to refund a charge. The job stays
-        unfinished until then, unless you set `force`. Without `force`, running step functions are not
-        interrupted. A job with recorded steps can be cancelled whatever is holding it, provided that you do not
-        set `force`. Its handler can undo the steps only after the hold has ended.
+    def cancel(self, job_id: JobRef, *, note: str | None = None, force: bool | None = None, undo_anyway: bool | None = None, request_id: str | None = None) -> CancelStatus:
+        """Cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is held
+        for review has to be rejected instead, unless it is a workflow.
+
+        A workflow starts no more steps. When its running functions and its children have ended, it runs its
+        undos. The request fails with `WRONG_STATE` if the workflow or one of its children has passed a point of
+        no return.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
             note: An explanation of why you are making the change. It is recorded in the audit log, and its
                 first 256 bytes appear as the reason in the job's event. The maximum length is 4,096 characters.
-            force: Immediately stops a job that has steps, along with its children. By default its handler
-                receives the cancellation first, so that it can undo its steps.
+            force: Stops a workflow and its children immediately, and leaves their work in place. No undo
+                runs.
+            undo_anyway: Rolls a workflow back although it has passed a point of no return. You need the
+                permission `jobs:approve`.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
 
         Returns:
             `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job
             without steps, `cancelling` means that the job is already cancelled and its worker has yet to
-            find out. Without `force`, a job with steps stays unfinished while its handler undoes the work of
-            those steps.
+            find out. Without `force`, a job with steps stays unfinished until it has rolled back.
         """
-        return run(self._calls.cancel(job_id, note=note, force=force, request_id=request_id))
+        return run(self._calls.cancel(job_id, note=note, force=force, undo_anyway=undo_anyway, request_id=request_id))
 
     def hold(self, job_id: JobRef, *, note: str | None = None, request_id: str | None = None) -> None:
         """Holds an unfinished job, so that it does not run until someone approves it. The request fails if the job
@@ -3798,16 +3755,17 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.set_priority(job_id, priority, request_id=request_id))
 
-    def delete(self, job_id: JobRef, *, request_id: str | None = None) -> None:
+    def delete(self, job_id: JobRef, *, force: bool | None = None, request_id: str | None = None) -> None:
         """Permanently deletes a job in any state. Its data is erased from the server's files within the time of
         `--erase-within`, which is one hour by default.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
+            force: Deletes an unfinished workflow although it has undos, which then never run.
             request_id: An ID of up to 128 bytes that makes it safe for your application to retry this call
                 within an hour.
         """
-        return run(self._calls.delete(job_id, request_id=request_id))
+        return run(self._calls.delete(job_id, force=force, request_id=request_id))
 
     def events(self, *, after: int | None = None, limit: int | None = None, queues: Sequence[str] | None = None, job_ids: Sequence[str] | None = None, types: Sequence[str] | None = None) -> EventPage:
         """Returns a page of stored events, oldest first.
@@ -3907,19 +3865,16 @@ class SyncClientBase(SyncCalls):
         """
         return run(self._calls.demand(queues, max=max))
 
-    def preview_retry(self, job_id: JobRef, *, from_step: str | None = None, from_start: bool | None = None, keep_steps: bool | None = None, force: bool | None = None) -> PreviewRetryResult:
+    def preview_retry(self, job_id: JobRef, *, as_new: bool | None = None, from_step: str | None = None) -> PreviewRetryResult:
         """Lists the steps that `retry` would run again with the same options, and the steps that it would keep. It
         changes nothing. If the job's steps do not allow that retry, you get the error that `retry` would return.
-        For a job that has not finished, the response is empty.
 
         Args:
             job_id: The ID of the job. You can also identify the job by its key.
-            from_step: Previews a retry from this step.
-            from_start: Previews a retry from the beginning.
-            keep_steps: Previews a retry that keeps the results of all steps except the one in `from_step`.
-            force: Previews a retry that goes ahead although some of the job's work may not have been undone.
+            as_new: Previews a retry as a new job.
+            from_step: Previews a new job that starts at this step. It requires `as_new`.
         """
-        return run(self._calls.preview_retry(job_id, from_step=from_step, from_start=from_start, keep_steps=keep_steps, force=force))
+        return run(self._calls.preview_retry(job_id, as_new=as_new, from_step=from_step))
 
     def delete_signals(self, job_id: JobRef, name: str, *, request_id: str | None = None) -> int:
         """Deletes a job's unread signals of one name. Signals that a step has already received stay in that step's

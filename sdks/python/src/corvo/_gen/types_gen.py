@@ -48,8 +48,10 @@ __all__ = [
     "JobError",
     "JobInfo",
     "JobToken",
+    "RetryJobResult",
     "ScheduleInfo",
     "ScheduleRun",
+    "Undoing",
 ]
 """The types that `corvo` exports. The others are in `corvo.admin`."""
 
@@ -1631,6 +1633,27 @@ def decode_server_info(message: worker_pb2.GetServerInfoResponse) -> ServerInfo:
     )
 
 
+@dataclass(frozen=True, slots=True)
+class RetryJobResult:
+    """The result of `retry`.
+
+    Attributes:
+        hold_reason: Why the job is held after the retry. The job runs only when that hold has ended, for
+            example through `approve`. The field is empty if the job is not held.
+        new_job_id: The ID of the new job, if you set `as_new`.
+    """
+
+    hold_reason: str | None
+    new_job_id: str | None
+
+
+def decode_retry_job_result(message: job_pb2.RetryJobResponse) -> RetryJobResult:
+    return RetryJobResult(
+        hold_reason=message.hold_reason or None,
+        new_job_id=message.new_job_id or None,
+    )
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class JobFilter:
     """Conditions for selecting jobs. A job must meet all of the conditions that you set. Times are compared to the
@@ -1743,7 +1766,7 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
     value = convert.omitted_as_none(value)
     return search_pb2.SearchFilter(
         queue=None if value.queue is None else convert.not_empty("queue", value.queue),
-        state=None if value.state is None else [convert.one_of("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]) for item in convert.items("state", convert.not_empty("state", value.state))],
+        state=None if value.state is None else [convert.one_of("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]) for item in convert.items("state", convert.not_empty("state", value.state))],
         priority=None if value.priority is None else convert.one_of("priority", convert.not_empty("priority", value.priority), ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]),
         tags=None if value.tags is None else {key: item for key, item in convert.not_empty("tags", value.tags).items()},
         payload_contains=None if value.payload_contains is None else convert.not_empty("payload_contains", value.payload_contains),
@@ -3506,17 +3529,13 @@ class PreviewedStep:
         name: The step's name.
         kind: What the step does.
         state: The step's state before the retry.
-        new_key: True if the step's function gets a new idempotency key, so that other services perform its
-            action a second time. The retry gives a new key to a completed function that runs again. It can also
-            give one to a failed or cancelled function, if the handler went on to further steps afterwards. For a
-            step that started a child job, this field is true if the retry starts a new child, and false if the
-            same child resumes.
+        undone: True if the step's undo has completed.
     """
 
     name: str
     kind: StepKind
     state: StepState
-    new_key: bool
+    undone: bool
 
 
 def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
@@ -3524,7 +3543,7 @@ def decode_previewed_step(message: step_pb2.PreviewedStep) -> PreviewedStep:
         name=message.name,
         kind=convert.enum_word(step_pb2.StepKind, "STEP_KIND_", message.kind),
         state=convert.enum_word(step_pb2.StepState, "STEP_STATE_", message.state),
-        new_key=message.new_key,
+        undone=message.undone,
     )
 
 
@@ -3728,6 +3747,38 @@ def decode_artifact(message: worker_pb2.JobArtifact) -> Artifact:
 
 
 @dataclass(frozen=True, slots=True)
+class Undoing(Generic[Result]):
+    """The step that an undo job reverses.
+
+    Attributes:
+        job_id: The ID of the job that is rolling back.
+        name: The step's full name.
+        key: The idempotency key with which the step's function ran.
+        completed: False if the step failed or was interrupted, in which case its action may or may not have
+            happened.
+        result: The step's result, if it completed.
+    """
+
+    job_id: str
+    name: str
+    key: str
+    completed: bool
+    result: Result | None
+    result_json: str
+
+
+def decode_undoing(message: worker_pb2.Undoing) -> Undoing:
+    return Undoing(
+        job_id=message.job_id,
+        name=message.name,
+        key=message.key,
+        completed=message.completed,
+        result=convert.parsed(message.result_json),
+        result_json=message.result_json,
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class JobBatch:
     """The batch that contains a job, or that enqueued it as a callback.
 
@@ -3837,10 +3888,19 @@ class JobInfo(Generic[Result]):
             occupying a worker.
         holds: The job's holds, newest first, except that a question comes last. A finished job keeps the
             holds that still need a reviewer's approval, so that they apply again if you retry the job.
-        cancelling: True if the job has been asked to cancel or is rolling back, and has yet to finish
-            undoing its steps.
         idempotency_key: The job's idempotency key, if it has one.
         callback_of: If the job is a batch's callback, that batch and its job counts.
+        result_error: Why the result of this completed job could not be stored, if it has none for that
+            reason.
+        ending: The state that a workflow will have once its functions, children and undos have ended. It is
+            set only from the moment that the workflow has begun to end.
+        undo_count: How many undos the workflow has, including those that its completed children have handed
+            over.
+        undone_count: How many of those undos have completed or were skipped.
+        point_of_no_return: The name of the irreversible step, in this job or a descendant, that keeps the
+            workflow from rolling back.
+        undoing: The step that this job reverses, if it is an undo job.
+        retried_as: The ID of the job that a retry with `as_new` has enqueued in place of this one.
     """
 
     id: str
@@ -3894,9 +3954,15 @@ class JobInfo(Generic[Result]):
     parent_step: str | None
     suspended: bool
     holds: list[HoldInfo]
-    cancelling: bool
     idempotency_key: str | None
     callback_of: JobBatch | None
+    result_error: str | None
+    ending: JobState
+    undo_count: int
+    undone_count: int
+    point_of_no_return: str | None
+    undoing: Undoing | None
+    retried_as: str | None
 
     @property
     def payload(self) -> Any:
@@ -3978,9 +4044,15 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         parent_step=message.parent_step or None,
         suspended=message.suspended,
         holds=[decode_hold_info(item) for item in message.holds],
-        cancelling=message.cancelling,
         idempotency_key=message.idempotency_key or None,
         callback_of=decode_job_batch(message.callback_of) if message.HasField("callback_of") else None,
+        result_error=message.result_error or None,
+        ending=convert.enum_word(job_pb2.JobState, "JOB_STATE_", message.ending),
+        undo_count=message.undo_count,
+        undone_count=message.undone_count,
+        point_of_no_return=message.point_of_no_return or None,
+        undoing=decode_undoing(message.undoing) if message.HasField("undoing") else None,
+        retried_as=message.retried_as or None,
     )
 
 

@@ -25,7 +25,7 @@ details.
 """
 WaitKind = Literal["signal", "sleep", "question", "child", "race"]
 """What a suspended job is waiting for at one step."""
-JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"]
+JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]
 """The state of a job."""
 SequenceMode = Literal["append", "replace", "collect", "cancel"]
 """What a new job does to the latest job of its sequence. A mode takes effect only if the latest job was enqueued
@@ -41,7 +41,7 @@ CatchUp = Literal["last", "none", "all"]
 """What a schedule does about runs that it missed while the server was down. A run counts as missed if it is more
 than a minute late, not counting jitter.
 """
-StepKind = Literal["run", "wait", "call", "question", "rollback"]
+StepKind = Literal["run", "wait", "call", "question", "sleep", "start", "group", "patch"]
 """What a step does."""
 StepState = Literal["open", "completed", "failed", "cancelled"]
 """The state of a step."""
@@ -51,14 +51,14 @@ together from retrying together, use `full_jitter` (a random delay up to the exp
 (a random delay between half and all of the exponential delay). The default is `exponential`, which also applies
 to unknown values.
 """
-EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted"]
+EventType = Literal["enqueued", "started", "completed", "failed", "retried", "cancelled", "held", "approved", "rejected", "progress", "moved", "deleted", "promoted", "reclaimed", "expired", "retrying", "dead", "continued", "requeued", "revised", "released", "priority_changed", "purged", "batch_completed", "schedule_fired", "budget_exceeded", "queue_created", "queue_paused", "queue_resumed", "queue_drained", "queue_cleared", "queue_deleted", "queue_limits_changed", "webhook_test", "suspended", "resumed", "signalled", "cancelling", "undeleted", "rolling_back", "parked"]
 """The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
 `queue_paused`.
 """
 CancelStatus = Literal["cancelled", "cancelling"]
 """`cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
 `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job
-with steps stays unfinished while its handler undoes the work of those steps.
+with steps stays unfinished until it has rolled back.
 """
 Priority = Literal["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"]
 """The new priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the digits `3` to
