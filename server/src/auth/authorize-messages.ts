@@ -1,7 +1,12 @@
 // Wraps RPC handlers with the access checks that depend on the content of a request or of a stream message.
 
 import type { DescField, DescMethod } from "@bufbuild/protobuf";
-import { JobService, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import {
+  CancelJobRequestSchema,
+  JobService,
+  RejectJobRequestSchema,
+  RetryJobRequestSchema,
+} from "@corvo/gen/corvo/v1/job_pb.js";
 import { DeclareSchedulesRequestSchema, ScheduleService } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { CommitRequestSchema, LifecycleStreamRequestSchema, WorkerService } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { limits as requestLimits } from "@corvo/protocol";
@@ -131,12 +136,10 @@ const accessTo = (method: DescMethod): Access => accessOf(method, restExtensions
 const guardedFields = [
   { field: CommitRequestSchema.field.jobs, needs: WorkerService.method.enqueue },
   { field: RejectJobRequestSchema.field.revise, needs: JobService.method.approveJob },
-  // A retry with `keep_steps` needs the permission to approve jobs, because it can leave a job with saved step results
-  // that contradict each other, such as two different amounts for one payment.
-  { field: RetryJobRequestSchema.field.keepSteps, needs: JobService.method.approveJob },
-  // A retry with `force` needs the permission to approve jobs, because it can repeat a workflow step that has already
-  // taken effect, such as a payment that was never refunded.
-  { field: RetryJobRequestSchema.field.force, needs: JobService.method.approveJob },
+  // Each of these three can repeat a payment, keep one that should be refunded, or refund goods that have shipped.
+  { field: RetryJobRequestSchema.field.asNew, needs: JobService.method.approveJob },
+  { field: RetryJobRequestSchema.field.skipUndo, needs: JobService.method.approveJob },
+  { field: CancelJobRequestSchema.field.undoAnyway, needs: JobService.method.approveJob },
   { field: DeclareSchedulesRequestSchema.field.takeOver, needs: ScheduleService.method.putSchedule },
 ].map(({ field, needs }) => ({ message: field.parent, count: countOf(field), access: accessTo(needs) }));
 

@@ -4,7 +4,7 @@
 import type { DescField, DescMessage, MessageShape } from "@bufbuild/protobuf";
 import * as codeq from "@corvo/gen/codeq/v1/task_pb.js";
 import { WireError } from "@corvo/gen/corvo/fast/runtime.js";
-import { RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
+import { CancelJobRequestSchema, RejectJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { DeclareSchedulesRequestSchema } from "@corvo/gen/corvo/v1/schedule_pb.js";
 import { WriteStepsRequestReader } from "@corvo/gen/corvo/v1/step_fast.js";
 import { WriteStepsRequestSchema } from "@corvo/gen/corvo/v1/step_pb.js";
@@ -55,8 +55,9 @@ const counters = new Map<DescField, Count>([
   [pb.AckBatchRequestSchema.field.items, counter(fast.AckBatchRequestReader, (r) => r.itemsCount)],
   [pb.CommitRequestSchema.field.jobs, counter(fast.CommitRequestReader, (r) => r.jobsCount)],
   [RejectJobRequestSchema.field.revise, decoding(RejectJobRequestSchema, (r) => Number(r.revise))],
-  [RetryJobRequestSchema.field.keepSteps, decoding(RetryJobRequestSchema, (r) => Number(r.keepSteps))],
-  [RetryJobRequestSchema.field.force, decoding(RetryJobRequestSchema, (r) => Number(r.force))],
+  [RetryJobRequestSchema.field.asNew, decoding(RetryJobRequestSchema, (r) => Number(r.asNew))],
+  [RetryJobRequestSchema.field.skipUndo, decoding(RetryJobRequestSchema, (r) => Number(r.skipUndo))],
+  [CancelJobRequestSchema.field.undoAnyway, decoding(CancelJobRequestSchema, (r) => Number(r.undoAnyway))],
   [DeclareSchedulesRequestSchema.field.takeOver, decoding(DeclareSchedulesRequestSchema, (r) => Number(r.takeOver))],
   [WriteStepsRequestSchema.field.updates, counter(WriteStepsRequestReader, (r) => r.updatesCount)],
   [pb.LifecycleStreamRequestSchema.field.acks, counter(fast.LifecycleStreamRequestReader, (r) => r.acksCount)],

@@ -43,22 +43,13 @@ export const steps: CommandSpec = {
     });
     for (const { state, hold_id: id, question: reason } of response.body.steps)
       if (state === "open" && id) session.note(describeHold(jobId, { id, kind: "question", reason }));
-    const completed = new Set(response.body.steps.filter(({ state }) => state === "completed").map(({ name }) => name));
-    const left = response.body.steps.filter(({ name, undo_key }) => undo_key && !completed.has(`${name}~undo`));
-    if (left.length > 0 && completed.has("~rollback"))
-      session.note(oneLine(`Not undone yet: ${left.map(({ name }) => name).join(", ")}`));
     const unread = response.body.unread_signals.map(({ name }) => name);
     if (unread.length > 0) session.note(oneLine(`Unread signals: ${unread.join(", ")}`));
   },
 };
 
-/** The server records an undo as completed if it is not needed, because the call's child has been undone. */
-const isSkippedUndo = (step: StepRecord): boolean => step.kind === "run" && Boolean(step.child_undone);
-
-function stateOf(step: StepRecord): string | undefined {
-  if (step.kind === "rollback") return "started";
-  return isSkippedUndo(step) ? "skipped" : step.state;
-}
+const stateOf = ({ state, reason }: StepRecord): string =>
+  state === "failed" && reason && reason !== "exhausted" ? reason.replace("_", " ") : state;
 
 function duration({ started_at, finished_at }: StepRecord): string | undefined {
   return started_at && finished_at && shortDuration(Date.parse(finished_at) - Date.parse(started_at));
@@ -71,27 +62,19 @@ function describeWait(step: StepRecord): string | undefined {
   if (step.question) return `asking "${step.question}" until ${step.deadline}`;
   const awaited = [
     ...(step.signals ?? []).map((name) => `signal ${name}`),
-    ...(step.steps ?? []).map((name) => `step ${name}`),
+    ...(step.children ?? []).map((name) => `step ${name}`),
   ];
   return `${awaited.length > 0 ? `waiting for ${awaited.join(" or ")}` : "sleeping"} until ${step.deadline}${step.error ? `. ${step.error}` : ""}`;
 }
 
 function describeOutcome(step: StepRecord): string | undefined {
-  if (step.kind === "rollback") return `after ${step.error ? `this error: ${step.error}` : "a cancellation"}`;
-  if (isSkippedUndo(step)) return "the child's work was already undone";
   const result = JSON.stringify(step.result);
-  switch (step.trigger) {
-    case "answer":
-      return `${step.approved ? "approved" : "rejected"}${step.actor ? ` by ${step.actor}` : ""}${step.note ? `: ${step.note}` : ""}`;
-    case "timeout":
-      return step.question || step.signals || step.steps ? "timed out" : undefined;
-    case "signal":
-      return `received signal ${step.trigger_name}: ${result}`;
-    case "step":
-      return `step ${step.trigger_name} finished first`;
-    default:
-      return step.error ?? result;
+  if (step.actor || step.note) {
+    const answer = step.state === "completed" ? "approved" : "rejected";
+    return `${answer}${step.actor ? ` by ${step.actor}` : ""}${step.note ? `: ${step.note}` : ""}`;
   }
+  if (step.signal) return `received signal ${step.signal}: ${result}`;
+  return step.error ?? result;
 }
 
 export const signal: CommandSpec = {

@@ -105,8 +105,8 @@ const tools: Record<string, Tool> = {
   ]),
   retry_job: apiTool(
     "retryJob",
-    "Runs a job again. Set if_state to the state in which you saw the job. A rejected job is held until a person approves it. With from_step or from_start, completed steps such as payments happen a second time, so ask the user first.",
-    ["job_id", "if_state", "from_step", "from_start", "keep_steps"],
+    "Runs a job again. Set if_state to the state in which you saw the job. A rejected job is held until a person approves it. A parked workflow continues where it stopped. With as_new, completed steps such as payments happen a second time, so ask the user first.",
+    ["job_id", "if_state", "as_new", "from_step"],
   ),
   cancel_job: apiTool(
     "cancelJob",

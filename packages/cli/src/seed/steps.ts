@@ -349,35 +349,42 @@ const workflow: Step = async (seeder) => {
   const job = await seeder.fetch("orders.fulfil", 30);
   if (job === undefined) return [id];
   const lease = { job_id: job.id, fence: job.fence };
-  let version = 0;
-  const record = async (writes: object[] = [], suspend?: object): Promise<void> => {
-    const steps = writes.map((write) => ({ ...write, after_version: version }));
-    const { results } = await seeder.call("writeSteps", { updates: [{ ...lease, steps, suspend }] });
-    version = results?.[0].version ?? 0;
+  let cursor: string | undefined;
+  const record = async (update: object): Promise<void> => {
+    const { results } = await seeder.call("writeSteps", { updates: [{ ...lease, cursor, ...update }] });
+    cursor = results?.[0].cursor;
   };
+  const undo = (queue: string) => ({ queue, payload: { order: 1042 } });
   const log = {
     kind: "log",
     level: "info",
     step: "charge-card",
     text: "Charging $89.90 to the card ending in 4242",
   } as const;
-  await record([{ name: "reserve-stock", run: { result: { items: 3 }, duration_ms: 2 } }]);
+  await record({ start: [{ name: "reserve-stock", kind: "run", undo: undo("stock.release") }] });
+  await record({
+    finish: [{ name: "reserve-stock", run: 1, result: { items: 3 } }],
+    start: [{ name: "charge-card", kind: "run", undo: undo("payments.refund") }],
+  });
   await seeder.call("appendOutput", { chunks: [{ ...lease, entries: [log] }] });
-  await record([{ name: "charge-card", run: { result: { charge: "ch_81f2" }, duration_ms: 4 } }]);
   const parcels = [0, 1, 2].map((parcel) => ({
-    name: `pack/${parcel}`,
-    call: { job: { queue: "orders.pack", payload: { parcel } } },
+    name: `pack/${parcel}/call`,
+    branch: `pack/${parcel}/`,
+    kind: "call",
+    child: { queue: "orders.pack", payload: { parcel } },
   }));
-  await record(parcels);
+  await record({
+    finish: [{ name: "charge-card", run: 1, result: { charge: "ch_81f2" } }],
+    start: [{ name: "pack", kind: "group" }, ...parcels],
+  });
   for (const _ of parcels) {
     const child = await seeder.fetch("orders.pack");
     if (child) await seeder.ack(child, { result: { packed: true } });
   }
-  // An empty update returns the version at which the children have finished.
-  await record();
-  await record([{ name: "delivery", wait: { signals: ["delivered"], timeout_ms: 3 * 86_400_000 } }], {
-    steps: ["delivery"],
-  });
+  // An empty update returns the cursor at which the children have finished.
+  await record({});
+  const wait = { signals: ["delivered"], timeout_ms: 3 * 86_400_000 };
+  await record({ start: [{ name: "delivery", kind: "wait", wait }], suspend: {} });
   return [id];
 };
 

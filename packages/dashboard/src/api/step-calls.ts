@@ -19,21 +19,12 @@ export const deleteSignals = (jobId: string, name: string) =>
 /** Which steps a retry runs again. See `RetryJobRequest`. */
 export interface RetryChoice {
   fromStep?: string;
-  fromStart?: boolean;
-  keepSteps?: boolean;
-  force?: boolean;
+  asNew?: boolean;
 }
 
 /** The server rejects the retry if the job is no longer in the state that the user has `seen`. */
 export function retrySteps(jobId: string, seen: JobState, choice: RetryChoice) {
   const state = JobState[seen].toLowerCase();
-  const { fromStep, fromStart, keepSteps, force } = choice;
-  const flags = [
-    ...flag("if-state", state),
-    ...flag("from-step", fromStep),
-    ...flag("from-start", fromStart),
-    ...flag("keep-steps", keepSteps),
-    ...flag("force", force),
-  ];
+  const flags = [...flag("if-state", state), ...flag("as-new", choice.asNew), ...flag("from-step", choice.fromStep)];
   return call(retryJob, { jobId, ifState: [state], ...choice }, corvo("retry", jobId, ...flags));
 }

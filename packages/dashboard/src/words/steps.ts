@@ -1,5 +1,6 @@
 // Interprets a job's step records: how to describe each step, which steps belong together, and which follow which.
-import { StepKind, type StepRecord, StepState, WaitTrigger } from "@corvo/gen/corvo/v1/step_pb.js";
+import { StepKind, type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import { FailureReason } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { count, exact } from "./numbers.js";
 import type { StateName } from "./states.js";
 import { clock, msOf } from "./time.js";
@@ -7,21 +8,15 @@ import { firstLine, payloadText } from "./why.js";
 
 export const isOpen = (step: StepRecord): boolean => step.state === StepState.OPEN;
 export const isFailed = (step: StepRecord): boolean => step.state === StepState.FAILED;
-const isWait = ({ kind }: StepRecord): boolean => kind === StepKind.WAIT || kind === StepKind.QUESTION;
-export const isPartOfRollback = ({ kind, name }: StepRecord): boolean =>
-  kind === StepKind.ROLLBACK || name.endsWith("~undo");
-/** The server records an undo as completed if it is not needed, because the call's child has been undone. */
-const isSkippedUndo = (step: StepRecord): boolean => step.kind === StepKind.RUN && step.childUndone;
+const isWait = ({ kind }: StepRecord): boolean =>
+  kind === StepKind.WAIT || kind === StepKind.QUESTION || kind === StepKind.SLEEP;
 const isOpenQuestion = (step: StepRecord): boolean => isOpen(step) && step.question !== "";
 
 /** Returns the step's kind as the handler's author thinks of it. The server stores the last three as waits. */
-export function kindOf(
-  step: StepRecord,
-): "function" | "child job" | "rollback" | "question" | "race" | "signal" | "sleep" {
-  if (step.kind === StepKind.ROLLBACK) return "rollback";
+export function kindOf(step: StepRecord): "function" | "child job" | "question" | "race" | "signal" | "sleep" {
   if (step.question !== "") return "question";
-  if (step.kind !== StepKind.WAIT) return step.kind === StepKind.CALL ? "child job" : "function";
-  if (step.steps.length > 0) return "race";
+  if (!isWait(step)) return step.kind === StepKind.CALL ? "child job" : "function";
+  if (step.children.length > 0) return "race";
   return step.signals.length > 0 ? "signal" : "sleep";
 }
 
@@ -33,16 +28,14 @@ export interface Status {
 
 export function statusOf(step: StepRecord): Status {
   const kind = kindOf(step);
-  if (kind === "rollback") return { state: "cancelled", word: "started" };
-  if (isSkippedUndo(step)) return { state: "completed", word: "skipped" };
+  if (step.reason === FailureReason.TIMED_OUT) return { state: "cancelled", word: "timed out" };
+  if (step.reason === FailureReason.REJECTED) return { state: "cancelled", word: "rejected" };
   if (isFailed(step)) return { state: "dead", word: "failed" };
   if (step.state === StepState.CANCELLED) return { state: "cancelled", word: "cancelled" };
   if (isOpen(step)) {
     if (!isWait(step)) return { state: "active", word: "in progress" };
     return { state: kind === "question" ? "held" : "scheduled", word: kind === "sleep" ? "sleeping" : "waiting" };
   }
-  if (step.trigger === WaitTrigger.TIMEOUT && kind !== "sleep") return { state: "cancelled", word: "timed out" };
-  if (kind === "question" && !step.approved) return { state: "cancelled", word: "rejected" };
   return { state: "completed", word: kind === "question" ? "approved" : "completed" };
 }
 
@@ -68,27 +61,23 @@ export function waitText(step: StepRecord, nowMs: number): string {
   if (kind === "sleep") return `sleeping until ${clock(deadlineOf(step) ?? nowMs, nowMs)}`;
   const causes = [
     ...step.signals.map((name) => `the signal “${name}”`),
-    ...step.steps.map((name) => `the step “${name}”`),
+    ...step.children.map((name) => `the step “${name}”`),
   ];
   return `waiting for ${causes.slice(0, 3).join(" or ")}${causes.length > 3 ? ` or ${causes.length - 3} more` : ""}`;
 }
 
 /** Says in one line what a step is waiting for, or how it finished. */
 export function outcomeText(step: StepRecord, nowMs: number): string {
-  if (step.kind === StepKind.ROLLBACK)
-    return `after ${step.error ? `this error: ${firstLine(step.error)}` : "a cancellation"}`;
-  if (isSkippedUndo(step)) return "skipped, because the child’s work was already undone";
   const isSleep = kindOf(step) === "sleep";
   if (isOpen(step)) {
     const deadlineMs = isSleep ? undefined : deadlineOf(step);
     return `${waitText(step, nowMs)}${deadlineMs ? ` until ${clock(deadlineMs, nowMs, { seconds: false })}` : ""}`;
   }
   const { word } = statusOf(step);
+  if (step.actor || step.note) return `${word}${step.actor && ` by ${step.actor}`}${step.note && `: ${step.note}`}`;
   if (isFailed(step)) return firstLine(step.error);
-  if (step.trigger === WaitTrigger.ANSWER)
-    return `${word}${step.actor && ` by ${step.actor}`}${step.note && `: ${step.note}`}`;
-  if (step.trigger === WaitTrigger.STEP) return `“${step.triggerName}” finished first`;
-  if (step.trigger === WaitTrigger.SIGNAL) return `received “${step.triggerName}”: ${payloadText(step.resultJson)}`;
+  if (step.child) return `“${step.child}” finished first`;
+  if (step.signal) return `received “${step.signal}”: ${payloadText(step.resultJson)}`;
   if (word !== "completed") return word;
   return isSleep ? "slept" : payloadText(step.resultJson);
 }
@@ -104,7 +93,7 @@ export function groupSteps(steps: readonly StepRecord[]): StepGroup[] {
   const groups = new Map<string | StepRecord, StepGroup>();
   for (const step of steps) {
     const prefix = step.kind === StepKind.CALL ? /^(.+)\/\d+$/s.exec(step.name)?.[1] : undefined;
-    const key = prefix === undefined ? step : `${step.afterVersion} ${prefix}`;
+    const key = prefix === undefined ? step : prefix;
     const group = groups.get(key);
     if (group === undefined) groups.set(key, { name: step.name, steps: [step] });
     else {
@@ -133,12 +122,12 @@ export function suspensionText(open: readonly StepRecord[], nowMs: number): stri
   const waits = open.filter(isWait);
   const main = waits.find(isOpenQuestion) ?? waits[0];
   if (main === undefined) return `waiting for ${count(open.length, "child job")}`;
-  const others = open.filter((step) => step !== main && !main.steps.includes(step.name)).length;
+  const others = open.filter((step) => step !== main && !main.children.includes(step.name)).length;
   return `${waitText(main, nowMs)}${others > 0 ? `, and has ${count(others, "other open step")}` : ""}`;
 }
 
-/** Returns the version up to which a step follows others. The steps of a rollback follow everything before them. */
-const positionOf = (step: StepRecord): number => (isPartOfRollback(step) ? step.createdVersion - 1 : step.afterVersion);
+/** Returns the version up to which a step follows others. */
+const positionOf = (step: StepRecord): number => step.createdVersion - 1;
 
 /** Returns true if `earlier` had finished when `later` started. */
 const follows = (later: StepRecord, earlier: StepRecord): boolean =>
@@ -154,7 +143,7 @@ export function predecessorsOf(groups: readonly StepGroup[]): number[][] {
   );
   const indexOf = new Map(groups.flatMap(({ steps }, index) => steps.map(({ name }) => [name, index] as const)));
   return lastSteps.map((step) => {
-    if (step.steps.length > 0) return [...new Set(step.steps.flatMap((name) => indexOf.get(name) ?? []))];
+    if (step.children.length > 0) return [...new Set(step.children.flatMap((name) => indexOf.get(name) ?? []))];
     const earlier = lastSteps.filter((other) => follows(step, other));
     const indirectUpTo = Math.max(0, ...earlier.map(positionOf));
     return earlier

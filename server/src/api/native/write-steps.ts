@@ -4,8 +4,8 @@
 import { beginMessage, endMessage, putBytes, putRange, Writer } from "@corvo/gen/corvo/fast/runtime.js";
 import { WriteStepsRequestRules } from "@corvo/gen/corvo/field-rules.js";
 import {
+  StepStartReader,
   StepUpdateReader,
-  StepWriteReader,
   WriteStepsRequestReader,
   WriteStepsRequestTag,
   WriteStepsResponseReader,
@@ -32,7 +32,7 @@ const rule = commandRule(Verb.WRITE_STEPS);
 const utf8 = new TextDecoder();
 const request = new WriteStepsRequestReader();
 const update = new StepUpdateReader();
-const write = new StepWriteReader();
+const start = new StepStartReader();
 const response = new WriteStepsResponseReader();
 
 /**
@@ -132,10 +132,10 @@ function parentsOfChildren(part: Part): string[] {
   const { buf, updatesCount, updatesStart, updatesEnd } = request.read(part.body);
   const parents: string[] = [];
   for (let i = 0; i < updatesCount; i++) {
-    const { jobIdStart, jobIdEnd, stepsCount, stepsStart, stepsEnd } = update.read(buf, updatesStart[i], updatesEnd[i]);
+    const { jobIdStart, jobIdEnd, startCount, startStart, startEnd } = update.read(buf, updatesStart[i], updatesEnd[i]);
     let id: string | undefined;
-    for (let k = 0; k < stepsCount; k++)
-      if (write.read(buf, stepsStart[k], stepsEnd[k]).hasCall)
+    for (let k = 0; k < startCount; k++)
+      if (start.read(buf, startStart[k], startEnd[k]).hasChild)
         parents.push((id ??= utf8.decode(buf.subarray(jobIdStart, jobIdEnd))));
   }
   return parents;

@@ -3,8 +3,7 @@
 
 import { type Explanation, jobStateNames, type Reason, ReasonCode } from "@corvo/engine";
 import { type ExplainReason, ExplainReasonSchema, type ExplainService } from "@corvo/gen/corvo/v1/explain_pb.js";
-import { type PreviewedStep, StepKind, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
-import { isRefusal, parseJobId, quoted, toMessage } from "@corvo/protocol";
+import { isRefusal, parseJobId, toMessage } from "@corvo/protocol";
 import type { Call } from "@corvo/transport";
 import { readsOf } from "../../rpc/context.js";
 import { findJob, jobNotFound } from "../../rpc/find-job.js";
@@ -128,8 +127,6 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
     if (!/[.!?]$/.test(reason.message)) reason.message += "."; // It may end with the text of a handler's error.
     reason.message += ` A plain retry is not possible. ${refusal.message}`;
   }
-  if (preview !== undefined && !isRefusal(preview) && depth === 0 && reason.name === "cancelled")
-    reason.message += describeLeftWork(preview);
   reason.remedy = refusal ? `corvo job steps ${jobId}` : `corvo retry ${jobId}`;
   if (refusal?.reason === "DEADLOCK") reason.remedy = "remedy" in refusal ? (refusal.remedy as string) : undefined;
   const child = refusal?.field === "job_id" ? await findJob(deps, call, jobId) : undefined;
@@ -138,24 +135,6 @@ async function recommendRetry(deps: ServiceDeps, call: Call, jobId: string, reas
   if (jobStateNames[child.state] === "completed") reason.remedy = `corvo job steps ${parent.id}`;
   else if (parent.endedIndex === 0 || depth === parentsMax) reason.remedy = `corvo explain ${parent.id}`;
   else await recommendRetry(deps, call, parent.id, reason, depth + 1);
-}
-
-type Steps = readonly Pick<PreviewedStep, "name" | "kind" | "state">[];
-
-/**
- * Returns a sentence that describes the work that a cancelled job has left half done, or an empty string if there is
- * none. Work is left half done if the job was cancelled during its rollback, or if it completed some steps and did not
- * roll them back.
- */
-function describeLeftWork({ repeatedSteps, keptSteps }: { repeatedSteps: Steps; keptSteps: Steps }): string {
-  if (keptSteps.some(({ kind }) => kind === StepKind.ROLLBACK))
-    return " Its rollback was stopped, and a retry continues it.";
-  const stopped = repeatedSteps.findLast(({ state }) => state === StepState.CANCELLED);
-  const done = keptSteps.findLast(
-    ({ kind, state }) => state === StepState.COMPLETED && (kind === StepKind.RUN || kind === StepKind.CALL),
-  );
-  if (stopped === undefined || done === undefined) return "";
-  return ` It was stopped at step ${quoted(stopped.name)}, and its handler undid nothing afterwards. Its last completed step is ${quoted(done.name)}.`;
 }
 
 /** Returns the main reason why a job is not running, or undefined if the job has finished or does not exist. */

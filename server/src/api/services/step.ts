@@ -19,12 +19,12 @@ export function previewRetry(
   deps: RpcDeps,
   call: Call,
   jobId: string,
-  { fromStep = "", fromStart = false, keepSteps = false, force = false }: Partial<PreviewRetryRequest> = {},
+  { asNew = false, fromStep = "" }: Partial<PreviewRetryRequest> = {},
 ) {
   return queryJob(deps, () => callerOf(call), jobId, {
     live: (engine, id) => (engine.findLive(id)?.id === jobId ? { repeatedSteps: [], keptSteps: [] } : undefined),
     archived(engine, bytes) {
-      const preview = engine.previewRetry(bytes, { fromStep, fromStart, keepSteps, force });
+      const preview = engine.previewRetry(bytes, { asNew, fromStep });
       return (isRefusal(preview) ? undefined : engine.retryDeadlock(bytes)) ?? preview;
     },
   });

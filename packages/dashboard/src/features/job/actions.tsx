@@ -46,7 +46,7 @@ export function useJobActions(onDeleted: () => void) {
   const force = (id: string) => (): void => setDialog(<ForceDialog jobId={id} onClose={close} />);
   const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held" });
 
-  const buttons = ({ id, state, suspended, holds, stepCount, cancelling }: Job): ReactNode => (
+  const buttons = ({ id, state, suspended, holds, stepCount, ending }: Job): ReactNode => (
     <>
       <HoldButtons
         key={id}
@@ -77,12 +77,12 @@ export function useJobActions(onDeleted: () => void) {
           Hold
         </ActionButton>
       )}
-      {!isFinished(state) && !cancelling && (stepCount > 0 || mayStop(holds)) && (
+      {!isFinished(state) && !ending && (stepCount > 0 || mayStop(holds)) && (
         <ActionButton call={calls.cancel(id)} icon="cancelled" data-key="c" onClick={cancel(id, stepCount)}>
           Cancel
         </ActionButton>
       )}
-      {cancelling && mayStop(holds) && (
+      {ending > 0 && mayStop(holds) && (
         <ActionButton call={calls.forceCancel(id)} icon="cancelled" onClick={force(id)}>
           Stop now
         </ActionButton>
@@ -120,7 +120,7 @@ export function useJobActions(onDeleted: () => void) {
       label: "Retry from the start",
       icon: "retrying",
       method: JobService.method.retryJob,
-      act: () => setDialog(<RetryDialog jobId={id} state={state} from={{ fromStart: true }} onClose={close} />),
+      act: () => setDialog(<RetryDialog jobId={id} state={state} from={{ asNew: true }} onClose={close} />),
     };
     const stop: MenuItem = {
       label: "Stop without undoing steps",
@@ -129,8 +129,8 @@ export function useJobActions(onDeleted: () => void) {
       act: force(id),
     };
     return [
-      ...(isOpen && !job.cancelling ? [withNote("Cancel", calls.cancel, cancelledText(job.stepCount))] : []),
-      ...(isOpen && !job.cancelling && job.stepCount > 0 ? [stop] : []),
+      ...(isOpen && !job.ending ? [withNote("Cancel", calls.cancel, cancelledText(job.stepCount))] : []),
+      ...(isOpen && !job.ending && job.stepCount > 0 ? [stop] : []),
       ...(canHold ? [withNote("Hold", calls.hold, "Job held")] : []),
       {
         label: "Move",

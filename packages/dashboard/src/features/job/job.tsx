@@ -94,7 +94,7 @@ function Summary({ job }: { job: Job }) {
   return (
     <>
       <StateMark state={stateName(job.state)} chip /> <Link to={at("queues", job.queue)}>{job.queue}</Link>{" "}
-      <span className="faint">·</span> {job.cancelling && "undoing its steps, "}
+      <span className="faint">·</span> {job.ending > 0 && "undoing its steps, "}
       {attempt}
       {diedEarly && ", discarded without further retries"} <span className="faint">·</span>{" "}
       <span>

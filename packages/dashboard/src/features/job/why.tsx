@@ -46,7 +46,7 @@ export function Why({ job, explained, steps, unreadSignals }: WhyProps) {
   const holds = job.holds.filter((hold) => !isQuestion(hold));
   const has = (code: Code): boolean => reasons.some((reason) => reason.code === code);
   const isSuspended =
-    !job.cancelling && open.length > 0 && holds.length === 0 && has(Code.WAITS_FOR_STEP) && !has(Code.DEADLOCK);
+    !job.ending && open.length > 0 && holds.length === 0 && has(Code.WAITS_FOR_STEP) && !has(Code.DEADLOCK);
   // The place is said once: by the heading, or else by the last row.
   const showsPlace = place > 0n && !isPlace(reasons[0]?.code);
   return (

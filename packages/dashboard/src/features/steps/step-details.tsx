@@ -12,7 +12,7 @@ import { JsonView } from "../../components/json-view.js";
 import { LongText } from "../../components/long-text.js";
 import { duration, exact, money } from "../../words/numbers.js";
 import { isFinished } from "../../words/states.js";
-import { deadlineOf, isPartOfRollback, kindOf } from "../../words/steps.js";
+import { deadlineOf, kindOf } from "../../words/steps.js";
 import { clock } from "../../words/time.js";
 import { RetryDialog } from "./retry-dialog.js";
 import type { Row } from "./rows.js";
@@ -37,7 +37,7 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
   const facts: Fact[] = [
     ["Job", jobId !== job.id && <JobLink key="job" id={jobId} step={name} />],
     ...(step ? stepFacts(step, now) : []),
-    ["Started", `${clock(fromMs, now)}${step ? `, attempt ${step.attempt}` : ""}`],
+    ["Started", `${clock(fromMs, now)}${step ? `, attempt ${step.runs}` : ""}`],
     ["Duration", duration((toMs ?? now) - fromMs)],
     ...usageFacts(step?.usage ?? iteration, step?.costEstimated),
   ];
@@ -57,7 +57,7 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
       <FactList facts={facts} />
       <div className="acts">
         {step && <WaitActions jobId={jobId} step={step} />}
-        {step && !isPartOfRollback(step) && jobId === job.id && isFinished(job.state) && (
+        {step && step.branch === "" && jobId === job.id && isFinished(job.state) && (
           <ActionButton method={JobService.method.retryJob} icon="retrying" onClick={() => setRetrying(true)}>
             Retry from this step
           </ActionButton>
@@ -76,7 +76,7 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
         <RetryDialog
           jobId={jobId}
           state={job.state}
-          from={{ fromStep: step?.name }}
+          from={{ asNew: true, fromStep: step?.name }}
           onClose={() => setRetrying(false)}
         />
       )}
@@ -87,15 +87,14 @@ export function StepDetails({ job, row, onClose }: StepDetailsProps) {
 function stepFacts(step: StepRecord, nowMs: number): Fact[] {
   const deadlineMs = deadlineOf(step);
   return [
-    ["Kind", `${kindOf(step)}${step.detached ? ", detached" : ""}${step.undoKey && ", with an undo"}`],
+    ["Kind", `${kindOf(step)}${step.detached ? ", detached" : ""}${step.undos.length > 0 ? ", with an undo" : ""}`],
     ["Child job", step.childJobId && <JobLink key="child" id={step.childJobId} />],
     ["Question", step.question],
-    ["Waits for", [...step.signals, ...step.steps].join(", ")],
+    ["Waits for", [...step.signals, ...step.children].join(", ")],
     ["Deadline", deadlineMs && clock(deadlineMs, nowMs)],
-    ["Completed by", step.triggerName],
+    ["Completed by", step.signal || step.child],
     ["Answered by", step.actor],
     ["Note", step.note],
-    ["Error reason", step.errorReason],
     ["Reserved", step.reservedUsd > 0 && money(step.reservedUsd)],
   ];
 }
