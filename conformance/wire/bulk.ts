@@ -114,7 +114,6 @@ async function recordOf(caller: Caller, task: pb.BulkTask): Promise<BulkTaskReco
       affected: Number(affected),
     },
     ...{ notFound: why("not_found"), wrongState: why("wrong_state"), refused: why("refused") },
-    needsFromStep: why("needs_from_step"),
     ...{ createdMs: ms(createdAt)!, stepMs: ms(updatedAt)!, endedMs: ms(finishedAt), items },
   };
 }

@@ -5,7 +5,13 @@
 // a lost signal, timer, child or slot of a limit leaves a workflow unfinished.
 import { isDeepStrictEqual } from "node:util";
 import { FlowClients, flowLimit } from "../../../packages/simulator/src/cluster/flow-clients.js";
-import type { Command, Grant, Outcome, StepUpdate } from "../../../packages/simulator/src/model/command.js";
+import type {
+  Command,
+  Grant,
+  Outcome,
+  StepUpdate,
+  StepUpdateResult,
+} from "../../../packages/simulator/src/model/command.js";
 import { Rng } from "../../../packages/simulator/src/random.js";
 
 /** What the clients need from a cluster. */
@@ -21,7 +27,7 @@ export interface LoadTarget {
 interface Workflow {
   /** The ID is undefined until the cluster has acknowledged the job. */
   id?: string;
-  /** How many of the workflow's updates the cluster has acknowledged. */
+  /** How many of the workflow's lists of steps the cluster has reported as completed. */
   recorded: number;
   childIds: Set<string>;
   isCompleted: boolean;
@@ -35,15 +41,14 @@ const stepsWithResults = ["charge", "ship", "paid", "receipt"];
 const resultOf = (number: number, step: string): string =>
   JSON.stringify(`${step} of order ${number}.`.padEnd(number % 2 === 0 ? 1100 : 40, "-"));
 
-function updatesOf(number: number): Pick<StepUpdate, "steps" | "suspend">[] {
-  const run = (name: string) => ({ steps: [{ name, afterVersion: 0, run: { result: resultOf(number, name) } }] });
+/** Returns the steps of a workflow in their order. Those of one list run at the same time. */
+function stepsOf(number: number): NonNullable<StepUpdate["start"]>[] {
   const waits = [
-    { name: "ship", call: { job: { queue: "shipments", payload: `${number}`, ...retries }, detached: false } },
-    { name: "paid", wait: { signals: ["paid"] } },
-    { name: "sleep", wait: { timeoutMs: 500 } },
+    { name: "ship", kind: "call", child: { queue: "shipments", payload: `${number}`, ...retries } },
+    { name: "paid", kind: "wait", wait: { signals: ["paid"] } },
+    { name: "sleep", kind: "sleep", wait: { timeoutMs: 500 } },
   ];
-  const suspend = { steps: waits.map(({ name }) => name), count: waits.length };
-  return [run("charge"), { steps: waits.map((step) => ({ ...step, afterVersion: 0 })), suspend }, run("receipt")];
+  return [[{ name: "charge", kind: "run" }], waits, [{ name: "receipt", kind: "run" }]];
 }
 
 export class CombinedLoad {
@@ -191,12 +196,21 @@ export class CombinedLoad {
       await ack(resultOf(number, "ship"));
       return;
     }
-    for (const [at, update] of updatesOf(number).entries()) {
+    let cursor = "";
+    const records = new Map<string, StepUpdateResult["steps"][number]>();
+    for (const [at, steps] of stepsOf(number).entries()) {
       if (at < workflow.recorded) continue;
-      const outcome = await this.call({ verb: "writeSteps", updates: [{ jobId, fence, ...update }] });
-      if (outcome?.kind !== "stepsWritten" || outcome.results[0].error) return;
+      const open = () => steps.filter(({ name }) => records.get(name!)?.state !== "completed");
+      for (let finish: StepUpdate["finish"] = []; open().length > 0; ) {
+        const rest = finish.length > 0 ? { finish } : { start: open(), suspend: { count: open().length } };
+        const outcome = await this.call({ verb: "writeSteps", updates: [{ jobId, fence, cursor, ...rest }] });
+        const result = outcome?.kind === "stepsWritten" ? outcome.results[0] : undefined;
+        if (result?.action !== "") return;
+        cursor = result.cursor;
+        for (const record of result.steps) records.set(record.name, record);
+        finish = result.run.map((name) => ({ name, run: records.get(name)!.runs, result: resultOf(number, name) }));
+      }
       workflow.recorded = Math.max(workflow.recorded, at + 1);
-      if (update.suspend) return;
     }
     if ((await ack("{}")).kind === "acked") workflow.isCompleted = true;
   }

@@ -129,8 +129,8 @@ test("found: a node that follows a leader which lacks its committed entries", ()
 /** Each of these gets a command of the load, and returns the command that is executed instead, or a false response. */
 const cheats: Record<string, (command: Command) => Command | Outcome> = {
   "are lost or altered": (command) =>
-    command.verb === "writeSteps" && command.updates[0].steps[0].name === "charge"
-      ? { kind: "stepsWritten", results: [{ state: "active" }] }
+    command.verb === "writeSteps" && command.updates[0].finish?.[0]?.name === "charge"
+      ? { ...command, updates: [{ ...command.updates[0], finish: [{ ...command.updates[0].finish[0], result: "0" }] }] }
       : command,
   "is lost or stuck: order 0": (command) => (command.verb === "signal" ? { kind: "done", status: "" } : command),
   "exceeded the": (command) =>

@@ -18,7 +18,6 @@ export class BudgetInvariants {
   reported(job: JobHistory, usage: UsageReport | undefined, nowMs: number): void {
     const nanos = usage && usage.costUsd > 0 ? Math.round(usage.costUsd * 1e9) : 0;
     if (nanos === 0) return;
-    job.reserves = false;
     this.#reports.push({ atMs: nowMs, queue: job.queue, nanos });
     for (const budget of this.#budgets.filter(({ of }) => isOf(job.queue, of)))
       if (budget.scope === "tag" && hasTag(job.tags, budget.target)) budget.reports.push({ atMs: nowMs, nanos });
@@ -45,7 +44,7 @@ export class BudgetInvariants {
 
   /** Checks that a leased job's daily budgets are not used up, unless a person approved the job. */
   granted({ jobId, queue }: Grant, job: JobHistory, nowMs: number): void {
-    if (job.approved || job.reserves) return;
+    if (job.approved) return;
     const fromMs = Math.floor(nowMs / 86_400_000) * 86_400_000;
     for (const budget of this.#budgets.filter(({ of }) => isOf(queue, of))) {
       const { scope, target, of, daily } = budget;

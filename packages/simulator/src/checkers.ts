@@ -17,7 +17,7 @@ export type Action =
   | { do: "enqueue"; key: string; payload: string; jobId?: string }
   | { do: "fetch"; grants: SeenGrant[] }
   | { do: "ack"; jobId: string; fence: number }
-  | { do: "fail"; jobId: string; fence: number; next?: "retrying" | "dead" | "held" | "cancelled" | "scheduled" }
+  | { do: "fail"; jobId: string; fence: number; next?: string }
   /** `cancelled` says that the server told the worker to stop. */
   | { do: "heartbeat"; jobId: string; fence: number; cancelled: boolean }
   | { do: "cancel" | "retry" | "delete" | "hold" | "approve" | "reject" | "move"; jobId: string };

@@ -18,8 +18,7 @@ const after: Readonly<Record<string, readonly string[] | "gone" | undefined>> = 
   failed: ["failed"], // This event is always followed by `retrying` or `dead`.
   retrying: ["retrying"],
   dead: ["dead"],
-  // A child that its parent continues goes on waiting for its delay.
-  retried: ["pending", "scheduled"],
+  retried: ["pending"],
   requeued: ["pending"],
   cancelled: ["cancelled"],
   held: ["held"],
@@ -27,8 +26,6 @@ const after: Readonly<Record<string, readonly string[] | "gone" | undefined>> = 
   rejected: ["rejected"], // This event is followed by `dead`.
   promoted: ["pending"],
   released: ["pending", "scheduled"],
-  suspended: ["scheduled"],
-  resumed: ["pending"],
   continued: ["pending"],
   revised: ["pending", "scheduled", "retrying"],
   expired: ["expired"], // This event is followed by `dead`.
@@ -38,8 +35,6 @@ const after: Readonly<Record<string, readonly string[] | "gone" | undefined>> = 
 interface JobEvents {
   states: readonly string[] | "gone";
   queue: string;
-  /** Whether the job has a hold other than a question. */
-  isReviewed?: boolean;
   /** Whether events leave open if a clear took the job: it kept some jobs, or an approved job may be retrying. */
   mayBeCleared?: boolean;
 }
@@ -94,7 +89,7 @@ export class EventCheck {
     assert(dead.join() === wanted(true), `dead letters are ${dead}, should be ${wanted(true)}`);
   }
 
-  #take({ seq, index, atMs, type, jobId, queue, data, reason }: SeenEvent): void {
+  #take({ seq, index, atMs, type, jobId, queue, data }: SeenEvent): void {
     assert(seq === this.#seq + 1, `after event ${this.#seq} comes ${seq}`);
     assert(index >= this.#index && atMs >= this.#atMs, `event ${seq} is older than the one before it`);
     this.#seq = seq;
@@ -102,18 +97,8 @@ export class EventCheck {
     this.#atMs = atMs;
     if (this.#hook) this.#line.push({ seq, dead: false });
     const known = this.#jobs.get(jobId);
-    // An answer to a question does not change the job's state by itself, and a held job can be resumed and stay held.
-    const isQuestion = data.includes('"kind":"question"');
-    const isAnswer = isQuestion && type !== "held";
-    if (known && type === "resumed" && known.isReviewed) return;
-    // A child whose cancellation is withdrawn keeps its state, unless it has to start again.
-    if (known && known.states !== "gone" && reason === "its parent waits for it again") {
-      known.states = [...known.states, "pending"];
-      return;
-    }
-    const states = isAnswer ? undefined : after[type];
-    if (states !== undefined)
-      this.#jobs.set(jobId, { states, queue, isReviewed: type === "held" && (!isQuestion || known?.isReviewed) });
+    const states = after[type];
+    if (states !== undefined) this.#jobs.set(jobId, { states, queue });
     else if (type === "moved" && known) known.queue = queue;
     for (const [id, one] of this.#jobs) {
       const waits = one.states !== "gone" && (one.states.includes("pending") || one.states.includes("scheduled"));

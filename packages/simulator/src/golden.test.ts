@@ -6,8 +6,8 @@ import { expect, test } from "vitest";
 import { type GoldenLog, recordGolden, replayGolden } from "./golden.js";
 import { modelledVerbs } from "./model/model.js";
 import { randomProgram } from "./program.js";
+import { randomFamilyProgram } from "./program-families.js";
 import { randomFlowProgram } from "./program-flow.js";
-import { randomStepProgram } from "./program-steps.js";
 import { logVerbOf } from "./wire/commands.js";
 
 /**
@@ -22,8 +22,8 @@ const steps = 120;
 const firstSeed = 2_021;
 /** This program with flow control has all of its verbs. */
 const flowSeed = 1;
-/** This program with steps has all of their verbs. */
-const stepSeed = 2_035;
+/** This program also writes output. */
+const familySeed = 2_035;
 
 function golden(): GoldenLog[] {
   if (process.env.RECORD_GOLDEN === "1") {
@@ -31,7 +31,7 @@ function golden(): GoldenLog[] {
       recordGolden(firstSeed + i, randomProgram(firstSeed + i, steps)),
     );
     logs.push(recordGolden(flowSeed, randomFlowProgram(flowSeed, steps)));
-    logs.push(recordGolden(stepSeed, randomStepProgram(stepSeed, steps)));
+    logs.push(recordGolden(familySeed, randomFamilyProgram(familySeed, steps)));
     writeFileSync(new URL(current, folder), `${JSON.stringify(logs)}\n`);
   }
   return readdirSync(folder).flatMap((name) => JSON.parse(readFileSync(new URL(name, folder), "utf8")) as GoldenLog[]);

@@ -5,7 +5,6 @@ import type { Command, Outcome } from "./model/command.js";
 import { allKeys } from "./model/limits.js";
 import type { Model } from "./model/model.js";
 import { leaveSequence } from "./model/sequences.js";
-import { isOpenQuestion } from "./model/steps.js";
 
 type BugInjector = (model: Model, command: Command, run: (command: Command) => Outcome) => Outcome;
 
@@ -240,64 +239,20 @@ export const plantedInFlow: Record<string, InjectedBug> = {
   }),
 };
 
-/** The planted bugs that only programs with durable steps can find. */
-export const plantedInSteps: Record<string, InjectedBug> = {
-  "a lost wake-up, for a step that finished before its job was suspended": foundBy(1, ({ state }, command, run) => {
-    const outcome = run(command);
-    if (command.verb !== "writeSteps" || outcome.kind !== "stepsWritten") return outcome;
-    for (const [i, { jobId }] of command.updates.entries()) {
-      if (outcome.results[i].state !== "pending") continue;
-      const job = state.jobs.get(jobId)!;
-      state.leaveLine(job);
-      job.state = "scheduled";
-    }
-    return outcome;
-  }),
-  "a retry that loses the signals which its steps had taken": foundBy(7, ({ state }, command, run) => {
-    const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
-    const signals = [...(job?.signals ?? [])];
-    const outcome = run(command);
-    if (job) job.signals = signals;
-    return outcome;
-  }),
+/** The planted bugs that programs with many children and holds find. */
+export const plantedInFamilies: Record<string, InjectedBug> = {
   "a retry that lets a job run although it needs a decision": foundBy(1, ({ state }, command, run) => {
     const job = command.verb === "retry" ? state.jobs.get(command.jobId) : undefined;
     if (job && job.state !== "held") job.holds = [];
-    return run(command);
-  }),
-  "an answer that reaches another question": foundBy(11, ({ state }, command, run) => {
-    if (command.verb !== "approve" || !command.holdId) return run(command);
-    const { steps = [] } = state.jobs.get(command.jobId) ?? {};
-    const isAnswer = steps.some(({ holdId }) => holdId === command.holdId);
-    return run({ ...command, holdId: (isAnswer && steps.find(isOpenQuestion)?.holdId) || command.holdId });
-  }),
-  "an approval that covers the reservation of another step": foundBy(464, ({ state }, command, run) => {
-    for (const { jobId, steps } of command.verb === "writeSteps" ? command.updates : []) {
-      const { approved } = state.jobs.get(jobId) ?? {};
-      const write = steps.find(({ reserveUsd }) => reserveUsd);
-      if (approved && write) Object.assign(approved, { step: write.name, nanos: Infinity });
-    }
     return run(command);
   }),
   "a child that escapes the budgets of its ancestors": foundBy(1, ({ state }, command, run) => {
     for (const job of state.jobs.values()) job.lineage = undefined;
     return run(command);
   }),
-  "a retry that replaces a child": foundBy(2, ({ state }, command, run) => {
-    const outcome = run(command);
-    for (const job of state.jobs.values()) job.steps = job.steps.filter(({ dormant }) => !dormant);
-    return outcome;
-  }),
   "a limit that ends with its ancestor": foundBy(54, ({ state }, command, run) => {
     for (const { final } of state.totals.values())
       if (final) Object.assign(final, { budgets: [], maxCostNanos: Infinity });
     return run(command);
-  }),
-  "a reservation that outlives an expired lease": foundBy(2, ({ state }, command, run) => {
-    const steps = command.verb === "tick" ? state.unfinished().flatMap((job) => job.steps) : [];
-    const amounts = steps.map(({ reservedNanos }) => reservedNanos);
-    const outcome = run(command);
-    for (const [i, step] of steps.entries()) step.reservedNanos = amounts[i];
-    return outcome;
   }),
 };

@@ -13,7 +13,6 @@ import type {
   JobRecord,
   NewJob,
   Outcome,
-  StepUpdate,
 } from "./model/command.js";
 import { durationMs } from "./model/duration.js";
 import { matches } from "./model/patterns.js";
@@ -28,8 +27,6 @@ export class Invariants {
   #servingMs = 0;
   #lastFence = 0;
   readonly #jobs = new Map<string, JobHistory>();
-  /** The jobs that were suspended after their latest lease. Their next lease does not count towards a rate limit. */
-  readonly #suspended = new Set<string>();
   readonly #budgets = new BudgetInvariants();
   readonly #requests = new RequestInvariants();
   readonly #workflows = new WorkflowInvariants();
@@ -68,16 +65,15 @@ export class Invariants {
   }
 
   /**
-   * Records the jobs that schedules added in this entry, and those whose events show a cancellation or the request for one.
+   * Records the jobs that schedules added in this entry, and those whose events show a cancellation.
    * An added job is undefined if it is already deleted.
    */
   bySchedules(added: readonly { id: string; job: JobRecord | undefined }[], cancelled: readonly string[]): void {
     for (const id of this.#cancelled) {
       const job = this.#jobs.get(id);
-      if (job) Object.assign(job, { active: false, maybe: true }, job.hasSteps && { dueMs: 0, heldDueMs: 0 });
+      if (job) Object.assign(job, { active: false, maybe: true });
     }
     this.#cancelled = new Set(cancelled);
-    for (const id of cancelled) Object.assign(this.#jobs.get(id) ?? {}, { mayBeCancelling: true });
     for (const { id, job } of added) {
       assert(!this.#jobs.has(id), `integrity: ${id} was created twice`);
       this.#workflows.bySchedule(id, job);
@@ -135,26 +131,7 @@ export class Invariants {
         break;
       case "release":
         sendBack(this.#lease(command.jobId, command.fence ?? 0), command, this.#nowMs);
-        if (command.cancel) this.#cancelledItself(command.jobId, command.countAttempt);
-        break;
-      case "writeSteps":
-        if (outcome.kind !== "stepsWritten") break;
-        for (const [i, { state }] of outcome.results.entries()) if (state) this.#wroteSteps(command.updates[i], state);
-        for (const [i, { jobId, suspend }] of command.updates.entries())
-          if (suspend && outcome.results[i].state) this.#suspended.add(jobId);
-        break;
-      case "continueCall": {
-        // The response does not say whether the child runs again. If it does, it still needs any decision that it needed.
-        const child = this.#job(command.jobId);
-        child.maybe ||= child.active;
-        if (!child.completed) Object.assign(child, { anew: true, active: false, done: false, dueMs: 0, heldDueMs: 0 });
-        break;
-      }
-      case "signal":
-        break;
-      case "reject":
-        // A job continues when only its question is rejected.
-        if (outcome.kind === "done" && outcome.status === "dead") this.#operated(command);
+        if (command.cancel) this.#operated({ verb: "cancel", jobId: command.jobId });
         break;
       case "replay":
         if (outcome.kind === "enqueued") {
@@ -253,7 +230,6 @@ export class Invariants {
     const job = this.#jobs.get(jobId);
     if (job?.mayLackKey) return false;
     if (untilMs !== undefined) return this.#nowMs < untilMs;
-    if (job?.mayBeCancelling) return false;
     return job?.active === true && !job.maybe && job.leaseEndsMs >= this.#servingMs && !this.#cancelled.has(jobId);
   }
 
@@ -272,8 +248,7 @@ export class Invariants {
       return one?.active === true && one.leaseEndsMs >= this.#servingMs;
     };
     this.#workflows.follower(jobId, grant, leased);
-    // A child can get its first lease and the request to cancel in the same entry.
-    const job = { ...unknownJob, mayBeCancelling: this.#cancelled.has(jobId) };
+    const job = { ...unknownJob };
     this.#jobs.set(jobId, job);
     return job;
   }
@@ -295,15 +270,11 @@ export class Invariants {
       !job.active || job.leaseEndsMs < this.#servingMs || this.#cancelled.has(jobId),
       `leases: ${jobId} was leased while it was leased`,
     );
-    if (job.mayRepeatAttempt && attempt === job.attempt) job.attempt--;
     if (job.anew && attempt === 1) job.attempt = job.before = 0;
     assert(attempt === job.attempt + 1, `attempts: ${jobId}: attempt ${attempt} after ${job.attempt}`);
     // A job that is held after its last attempt starts at the first attempt again.
     job.anew = grant.flow?.sequence?.holdOnFailure ?? false;
-    assert(
-      job.dueMs <= this.#nowMs || (job.hasSteps === true && this.#cancelled.has(jobId)),
-      `attempts: ${jobId} was leased at ${this.#nowMs}, before ${job.dueMs}`,
-    );
+    assert(job.dueMs <= this.#nowMs, `attempts: ${jobId} was leased at ${this.#nowMs}, before ${job.dueMs}`);
     const queue = this.#queue(grant.queue);
     assert(!queue.paused, `pausing: ${jobId} was leased from the paused queue ${grant.queue}`);
     this.#lastFence = fence;
@@ -315,7 +286,6 @@ export class Invariants {
       active: true,
       maybe: false,
       approved: false,
-      mayRepeatAttempt: false,
       heldDueMs: 0,
       attempt,
       fence,
@@ -332,7 +302,7 @@ export class Invariants {
       queue.max === 0 || sure.length <= queue.max,
       `concurrency limit: ${sure.length} active jobs in ${grant.queue}, limit ${queue.max}`,
     );
-    if (this.#suspended.delete(jobId) || job.hasUndos || queue.rate === 0) return;
+    if (queue.rate === 0) return;
     queue.grantsMs.push(this.#nowMs);
     const recent = queue.grantsMs.filter((at) => at >= this.#nowMs - queue.windowMs).length;
     assert(
@@ -352,25 +322,6 @@ export class Invariants {
     return job;
   }
 
-  #cancelledItself(jobId: string, isCounted = false): void {
-    const job = this.#job(jobId);
-    if (!job.hasUndos && !job.hasCalls) return this.#operated({ verb: "cancel", jobId, force: true });
-    if (!isCounted) job.attempt++; // The attempt counts only if it was that of a rollback.
-    Object.assign(job, { dueMs: 0, mayRepeatAttempt: true, mayBeCancelling: true, mayLackKey: true });
-  }
-
-  #wroteSteps({ jobId, fence, steps }: StepUpdate, state: string): void {
-    const job = this.#lease(jobId, fence);
-    job.hasSteps = true;
-    job.hasUndos ||= steps.some(({ undoKey }) => undoKey);
-    job.hasCalls ||= steps.some(({ call }) => call);
-    job.reserves ||= steps.some(({ reserveUsd }) => reserveUsd);
-    this.#workflows.called(steps.filter(({ call }) => call).length);
-    if (state === "cancelled") this.#operated({ verb: "cancel", jobId, force: true });
-    else if (state === "held") Object.assign(job, { active: false, dueMs: 0, mayRepeatAttempt: true });
-    else if (state !== "active") sendBack(job, {}, this.#nowMs);
-  }
-
   #completedAll(items: readonly AckItem[], statuses: readonly string[]): void {
     const states: Record<string, string> = { acked: "completed", continued: "pending", held: "held" };
     for (const [i, item] of items.entries()) if (states[statuses[i]]) this.#acknowledged(item, states[statuses[i]]);
@@ -387,12 +338,7 @@ export class Invariants {
         heldDueMs: 0,
         dueMs: state === "held" ? Infinity : 0,
       });
-    Object.assign(job, { active: false, done: true, completed: !(job.hasSteps && job.mayBeCancelling) });
-    // A cancelling job runs again if it has to wait for its children or roll back, which the response does not say. Only the comparison
-    // with the model then shows whether its next lease is right.
-    if ((job.hasCalls || job.hasUndos) && !job.completed)
-      Object.assign(job, { done: false, mayRepeatAttempt: true, dueMs: 0 });
-    job.mayLackKey ||= !job.completed;
+    Object.assign(job, { active: false, done: true });
     this.#workflows.completed(jobId);
     if (job.keyMs === 0) this.#releaseKey(jobId);
     else if (job.key && this.#held.get(job.key)?.jobId === jobId)
@@ -402,11 +348,10 @@ export class Invariants {
   #failed(jobId: string, fence: number, outcome: Outcome, final: boolean): void {
     const job = this.#lease(jobId, fence);
     if (outcome.kind !== "failed") return;
-    if (outcome.status === "scheduled") return sendBack(job, {}, this.#nowMs);
-    const dead = outcome.status === "dead" || outcome.status === "cancelled";
+    const dead = outcome.status === "dead";
     const isLast = dead || outcome.status === "held";
     assert(
-      job.hasSteps || isLast === (final || job.attempt - job.before >= job.max),
+      isLast === (final || job.attempt - job.before >= job.max),
       `attempts: ${jobId} is ${outcome.status} after attempt ${job.attempt} of ${job.max}`,
     );
     assert(isLast || (outcome.nextAttemptMs ?? 0) >= this.#nowMs, `attempts: ${jobId}: next attempt in the past`);
@@ -418,8 +363,6 @@ export class Invariants {
     const job = this.#lease(jobId, fence ?? 0);
     this.#budgets.reported(job, usage, this.#nowMs);
     if (budgetExceeded) Object.assign(job, { active: false, maybe: true, dueMs: 0 });
-    // A job that a budget cancels may run again to roll back, which continues its attempt.
-    if (budgetExceeded && (job.hasUndos || job.hasCalls)) job.mayRepeatAttempt = true;
     const leaseMs = leaseDuration ? leaseDuration * 1_000 : Math.max(60_000, job.leaseMs);
     job.leaseEndsMs = Math.min(this.#servingMs + leaseMs, job.iterationEndsMs);
   }
@@ -428,14 +371,8 @@ export class Invariants {
   #operated(command: Command): void {
     if ("jobId" in command) {
       const job = this.#job(command.jobId);
-      if (command.verb === "cancel" && !command.force && (job.hasSteps || job.mayBeCancelling)) {
-        // A job with steps may keep its lease, or run again to undo them. The response is the same if it ends at once.
-        Object.assign(job, { maybe: job.active || job.maybe, active: false, dueMs: 0, heldDueMs: 0 });
-        return;
-      }
       if (command.verb === "retry" || command.verb === "requeue") {
         this.#workflows.again(command.jobId);
-        job.completed = false;
         if (job.key) this.#held.set(job.key, { jobId: command.jobId });
       }
       if (command.verb === "cancel" || command.verb === "reject" || command.verb === "delete")

@@ -16,23 +16,12 @@ export interface JobHistory {
   anew: boolean;
   /** The attempts before the current iteration or revision, which do not count towards the limit. */
   before: number;
-  /** Whether the job has written steps. They give it new attempts at times that responses do not show. */
-  hasSteps?: boolean;
-  /** Whether the job has declared an undo. It may then run again for its rollback, which responses do not show. */
-  hasUndos?: boolean;
-  hasCalls?: boolean;
-  /** Whether the job may have been asked to cancel, after which an ack need not complete it. */
-  mayBeCancelling?: boolean;
-  /** Whether a budget may have held the job without counting its attempt. */
-  mayRepeatAttempt?: boolean;
   /** Whether a budget may have cancelled or held the job. */
   maybe: boolean;
   /** Whether a person approved the job since its last lease. */
   approved: boolean;
   /** Whether the job was held for a person or rejected, and has not been approved or revised since. */
   needsDecision?: boolean;
-  /** Whether the job has asked for a reservation, after which a spent budget need not stop its leases. */
-  reserves?: boolean;
   /** Whether the job was deleted, or may have been in a queue that was cleared or deleted. */
   mayBeDeleted?: boolean;
   /** How many attempts the job has, or 0 if that is unknown. */
@@ -41,8 +30,6 @@ export interface JobHistory {
   active: boolean;
   /** Whether the job has finished and was not retried. */
   done: boolean;
-  /** Whether it has finished by completing, after which only a retry of the job itself may run it again. */
-  completed?: boolean;
   leaseMs: number;
   /** When the lease expires, in serving time. */
   leaseEndsMs: number;

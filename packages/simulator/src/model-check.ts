@@ -5,13 +5,9 @@ import { EventCheck } from "./event-check.js";
 import { flowFacts } from "./flow-check.js";
 import { Invariants } from "./invariants.js";
 import type { AckStatus, Command, Entry, Outcome } from "./model/command.js";
-import { callsToContinue } from "./model/continuation.js";
 import { findDeadlockedJob } from "./model/deadlocks.js";
 import { allKeys, isRecovering, stateOf } from "./model/limits.js";
 import { Model } from "./model/model.js";
-import { isUndo } from "./model/rollback.js";
-import type { Job } from "./model/state.js";
-import { stepsRecord } from "./model/steps.js";
 import { unpredicted } from "./model/worker-verbs.js";
 import { randomProgram } from "./program.js";
 import { ProgramRunner } from "./program-runner.js";
@@ -20,7 +16,6 @@ import { ScheduleCheck } from "./schedule-check.js";
 import { sentBack } from "./sent-back.js";
 import { shrink } from "./shrink.js";
 import type { Step } from "./spec.js";
-import { StepReader } from "./step-check.js";
 import { Subject, type SubjectCut } from "./subject.js";
 
 /** What the programs of a run have covered. A check without coverage proves nothing. */
@@ -86,7 +81,6 @@ export async function checkProgram(
   const subject = new Subject();
   const events = new EventCheck();
   const schedules = new ScheduleCheck();
-  const steps = new StepReader();
   let running: RunningCut | undefined;
   const rejected: Command[] = [];
   coverage.programs++;
@@ -131,8 +125,6 @@ export async function checkProgram(
         if (response.kind === "enqueued" && response.status === "merged" && command.verb === "enqueue")
           count(coverage.outcomes, `merged by ${command.job.flow?.sequence?.mode}`);
         if (response.kind === "failed" && response.status === "held") count(coverage.outcomes, "held on failure");
-        if (response.kind === "stepsWritten" && response.results.some((one) => one.mustWait))
-          count(coverage.outcomes, "reservation waits");
         coverage.commands++;
         if (command.namespace && command.requestId && response.kind !== "refused")
           count(coverage.outcomes, "of a namespace with a request id");
@@ -141,11 +133,6 @@ export async function checkProgram(
       if (player.model.state.budgetHeld.length > 0) count(coverage.outcomes, "held for a budget");
       for (const key of allKeys(model.state))
         count(coverage.outcomes, `key ${key.saver ? "saving room" : stateOf(model.state, key)}`);
-      for (const job of model.state.jobs.values())
-        if (job.usesSteps && subject.job(job.id)) {
-          same(`steps of ${job.id} after entry ${entry.index}`, steps.read(subject, job.id, entry), stepsRecord(job));
-          countStepOutcomes(job, coverage.outcomes);
-        }
       compare(subject, player, entry);
       events.check(subject, (id) => model.state.jobs.get(id), (entry.clockStepMs ?? 0) < 0 ? entry.index : undefined);
       checkReady(subject.takeReady(), shut, player.model);
@@ -180,18 +167,6 @@ export async function checkProgram(
   same("state after replaying the whole log", subject.replay().digest(), subject.digest());
 }
 
-function countStepOutcomes({ state, steps, suspension, holds }: Job, outcomes: Map<string, number>): void {
-  if (suspension) count(outcomes, `suspended and ${state}`);
-  if (holds.some(({ kind }) => kind === "reservation")) count(outcomes, "held for a reservation");
-  for (const undo of steps.filter(isUndo)) count(outcomes, `undo ${undo.childUndone ? "skipped" : undo.state}`);
-  if (steps.some(({ kind }) => kind === "rollback")) count(outcomes, `rollback of a ${state} job`);
-  for (const step of steps)
-    count(
-      outcomes,
-      `${step.kind} ${step.costEstimated ? "estimated" : step.trigger || step.errorReason || step.state}`,
-    );
-}
-
 /** Counts the outcomes that show in the state at the end of a program. */
 function countWorkflowOutcomes(model: Model, outcomes: Map<string, number>): void {
   for (const { state, total, callbackJobId } of model.batches())
@@ -224,9 +199,6 @@ function compare(subject: Subject, { model, seen }: ProgramRunner, entry: Entry)
   same(`batches ${at}`, subject.batches(), model.batches());
   same(`chains ${at}`, subject.chains(), model.chains());
   same(`children ${at}`, subject.families(), model.families());
-  const calls = [subject.callsToContinue(), callsToContinue(model.state)];
-  const [listed, dormant] = calls.map((list) => list.map(({ jobId }) => jobId).sort());
-  same(`calls to continue ${at}`, listed, dormant);
   same(`schedules ${at}`, subject.schedules(), model.schedules());
   same(`bulk tasks ${at}`, subject.bulkTasks(), model.bulkTasks());
   same(`schedules that ask for slots ${at}`, subject.scheduleQueries(), model.scheduleQueries());

@@ -60,8 +60,7 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
     cancelledMs: given(record.cancelledMs),
     errors: record.failures.map(({ attempt: at, error, backtrace, atMs }) => ({ attempt: at, error, backtrace, atMs })),
     agent: record.agent,
-    // The model does not predict which limit the reason for a reservation names.
-    holdReason: record.holdReason.replace(/step ".*" needs \$[^)]*/, "reservation"),
+    holdReason: record.holdReason,
     holds: record.holds.map(({ kind, id }) => `${HoldKind[kind].toLowerCase()} ${id}`),
     note: record.revisionNote,
     revisions: record.revisions,
@@ -85,9 +84,6 @@ export function plainJob(record: EngineJob, iterations: readonly IterationInfo[]
     chainStep: record.chainStep,
     chainConfig: record.chainConfig.length > 0 ? (JSON.parse(text.decode(record.chainConfig)) as object) : undefined,
     waits: record.waits,
-    stepCount: record.stepCount,
-    suspended: record.suspended,
-    cancelling: record.cancelling,
     fence: record.fence,
   };
 }
@@ -138,7 +134,6 @@ export function plainBulkTask(task: EngineBulkTask, blocks: readonly Uint8Array[
     affected,
     notFound,
     wrongState,
-    needsFromStep,
     refused: rejected,
     createdMs,
     stepMs,
@@ -161,7 +156,6 @@ export function plainBulkTask(task: EngineBulkTask, blocks: readonly Uint8Array[
       affected,
       notFound,
       wrongState,
-      needsFromStep,
       refused: rejected,
     },
     ...{ createdMs, stepMs, endedMs: given(endedMs), items },

@@ -1,13 +1,12 @@
 // Generates random programs in which jobs are likely to wait for each other: nearly every job is in one of a few sequences,
-// and has dependencies or calls children, while operators cancel, retry and move jobs.
+// and has dependencies, while operators cancel, retry and move jobs.
 
-import type { NewJob, StepWrite } from "./model/command.js";
+import type { NewJob } from "./model/command.js";
 import { some } from "./program-parts.js";
 import { Rng } from "./random.js";
 import type { JobSpec, Spec, Step } from "./spec.js";
 
 const queues = ["a", "b"];
-const calls = ["c1", "c2", "c3"];
 
 export function randomWaitProgram(seed: number, steps: number): Step[] {
   const rng = new Rng(seed ^ 0xdead);
@@ -16,36 +15,28 @@ export function randomWaitProgram(seed: number, steps: number): Step[] {
 
 function randomSpec(rng: Rng): Spec {
   const job = (...among: JobSpec["among"][]): JobSpec => ({ among: rng.pick(among), n: rng.below(30) });
-  const weights = { enqueue: 5, fetch: 8, write: 8, ack: 2, fail: 2, cancel: 4, retry: 7, move: 4, continueCall: 4 };
-  switch (rng.weighted({ ...weights, approve: 1 })) {
+  const weights = { enqueue: 5, fetch: 8, ack: 2, fail: 2, cancel: 4, retry: 7, move: 4, approve: 1 };
+  switch (rng.weighted(weights)) {
     case "enqueue":
       return { do: "enqueue", job: { ...randomJob(rng), after: some(rng, 0, 2, () => job("pending", "any")) } };
     case "fetch":
       return { do: "fetchBatch", count: 3, from: { queues, workerId: "w1", hostname: "", leaseDuration: 60 } };
-    case "write": {
-      const items = calls.filter(() => rng.oneIn(3)).map((name) => randomCall(rng, name));
-      if (rng.oneIn(4)) items.push({ name: "race", afterVersion: 0, wait: { steps: calls } });
-      const suspend = rng.oneIn(3) ? undefined : { steps: [...calls, "race"].filter(() => rng.oneIn(2)), count: 1 };
-      return { do: "writeSteps", items: [{ job: job("active"), fence: "right", items, suspend }] };
-    }
     case "ack":
       return { do: "ack", item: { job: job("active"), fence: "right", result: "" }, keepAbsentResult: false };
     case "fail":
       return { do: "fail", job: job("active"), fence: "right", error: "boom", backtrace: "", final: true };
     case "cancel":
-      return { do: "onJob", job: job("pending", "pending", "parent", "child"), command: { verb: "cancel" } };
+      return { do: "onJob", job: job("pending"), command: { verb: "cancel" } };
     case "retry":
       return {
         do: "onJob",
-        job: job("dead", "cancelled", "finishedParent", "finishedChild"),
+        job: job("dead", "cancelled"),
         command: { verb: "retry" },
       };
     case "move":
-      return { do: "onJob", job: job("any", "parent", "child"), command: { verb: "move", queue: rng.pick(queues) } };
+      return { do: "onJob", job: job("any"), command: { verb: "move", queue: rng.pick(queues) } };
     case "approve":
       return { do: "onJob", job: job("held"), command: { verb: "approve", note: "" } };
-    case "continueCall":
-      return { do: "continueCall", n: rng.below(12) };
   }
 }
 
@@ -55,11 +46,7 @@ function randomJob(rng: Rng): NewJob {
   // The payload tells `workflow-invariants.ts` that the job is not the callback of a batch.
   return {
     queue: rng.pick(queues),
-    payload: '"child"',
+    payload: '"linked"',
     flow: rng.oneIn(5) ? undefined : { limits: [], group: "", sequence },
   };
-}
-
-function randomCall(rng: Rng, name: string): StepWrite {
-  return { name, afterVersion: 0, call: { job: randomJob(rng), detached: rng.oneIn(3) } };
 }

@@ -198,7 +198,7 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         ...rng.pick([
           {},
           { unstarted: true },
-          { betweenSteps: true },
+          { delayMs: 0 },
           { countAttempt: true },
           { cancel: true },
           { delayMs: 1 },
@@ -284,7 +284,6 @@ function bareSpec(rng: Rng, kind: keyof typeof kinds): Spec {
         command: {
           verb: "clearQueue",
           name: queue,
-          includeWorkflows: queue === queues[0],
           keepDelayed: queue === queues[1],
         },
       };

@@ -4,12 +4,8 @@ import { reportSlots } from "./calendar.js";
 import { type BulkTask, nextBlock, serialOfTask } from "./model/bulk.js";
 import type { Command, LimitReport, NewJob, RequestId } from "./model/command.js";
 import { contentOf } from "./model/command.js";
-import { callsToContinue } from "./model/continuation.js";
 import type { Model } from "./model/model.js";
 import type { Job } from "./model/state.js";
-import { isOpenQuestion } from "./model/steps.js";
-import { ended } from "./model/workflows.js";
-import { resolveUpdate } from "./program-steps.js";
 import type { AckSpec, BatchSpec, FenceSpec, JobSpec, JobToAdd, Spec, TaskSpec } from "./spec.js";
 import { validated } from "./validate-spec.js";
 
@@ -48,14 +44,7 @@ function requestIdOf(id: string, command: Command): RequestId {
 
 function isAmong(job: Job | undefined, { among }: JobSpec): boolean {
   if (job === undefined) return false;
-  if (among === "agent") return job.agent !== undefined;
-  if (among === "suspended") return job.suspension !== undefined;
-  if (among === "parent" || among === "finishedParent")
-    return ended(job) === (among !== "parent") && job.steps.some(({ kind }) => kind === "call");
-  if (among === "child" || among === "finishedChild")
-    return ended(job) === (among !== "child") && job.call !== undefined;
-  if (among === "asking") return job.steps.some(isOpenQuestion);
-  return among === "finishedWithSteps" ? ended(job) && job.steps.length > 0 : job.state === among;
+  return among === "agent" ? job.agent !== undefined : job.state === among;
 }
 
 function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen }: Past): Command {
@@ -138,11 +127,11 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
       };
     }
     case "release": {
-      const { checkpoint, delayMs, cancel, reason, countAttempt, unstarted, betweenSteps } = spec;
+      const { checkpoint, delayMs, cancel, reason, countAttempt, unstarted } = spec;
       const jobId = idOf(spec.job);
       const fence = fenceOf(jobId, spec.fence);
       const limits = reportsOf(jobId, spec.limits);
-      const flags = { cancel, countAttempt, unstarted, betweenSteps };
+      const flags = { cancel, countAttempt, unstarted };
       return { verb: "release", jobId, fence, checkpoint, delayMs, reason, limits, ...flags };
     }
     case "heartbeat":
@@ -164,13 +153,6 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
         enqueues: spec.jobs.map(jobOf),
         correlation: spec.correlation,
       };
-    case "writeSteps": {
-      const updates = spec.items.map((item) => {
-        const jobId = idOf(item.job);
-        return { jobId, fence: fenceOf(jobId, item.fence), ...resolveUpdate(item, model.state.jobs.get(jobId), nowMs) };
-      });
-      return { verb: "writeSteps", updates };
-    }
     case "appendOutput": {
       const jobId = idOf(spec.job);
       const offset = Math.max(0, (model.state.jobs.get(jobId)?.outputSent ?? 0) - spec.resent);
@@ -213,10 +195,6 @@ function bareCommand(spec: Exclude<Spec, { do: "again" }>, { model, nowMs, seen 
       return { verb: "putSchedule", ...spec.put, job: { ...jobOf(spec.job), requestId: undefined } };
     case "slots":
       return { verb: "scheduleSlots", slots: reportSlots(spec.how, model.scheduleQueries(), nowMs) };
-    case "continueCall": {
-      const calls = callsToContinue(model.state);
-      return calls[spec.n % calls.length] ?? { verb: "tick" };
-    }
     case "tick":
       return { verb: "tick" };
     case "leadership":

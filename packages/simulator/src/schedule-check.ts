@@ -16,7 +16,7 @@ export class ScheduleCheck {
   /** All expressions that a schedule with this name ever had. */
   readonly #expressions = new Map<string, Set<string>>();
 
-  /** Returns the effects of schedules since the last call: added jobs, and jobs that they, sequences or parents cancelled. */
+  /** Returns the effects of schedules since the last call: added jobs, and jobs that they or sequences cancelled. */
   check(
     events: readonly SeenEvent[],
     { commands, clockMs, clockStepMs = 0 }: Entry,
@@ -31,11 +31,7 @@ export class ScheduleCheck {
     this.seq = events.at(-1)?.seq ?? this.seq;
     const added = events.filter(({ type }) => type === "schedule_fired");
     for (const event of added) this.#fired(event);
-    const cancelled = events.filter(
-      ({ type, reason }) =>
-        type === "cancelling" ||
-        (["cancelled", "retried"].includes(type) && /schedule|replaced by|its parent/.test(reason)),
-    );
+    const cancelled = events.filter(({ type, reason }) => type === "cancelled" && /schedule|replaced by/.test(reason));
     return { added: added.map(({ jobId }) => jobId), cancelled: cancelled.map(({ jobId }) => jobId) };
   }
 

@@ -10,8 +10,6 @@ import type {
   LimitReport,
   NewJob,
   OutputChunk,
-  StepUpdate,
-  StepWrite,
   UsageReport,
 } from "./model/command.js";
 import type { ScheduleSpec } from "./program-schedules.js";
@@ -34,20 +32,7 @@ export type Move = { byMs: number } | { toTimerAndMs: number } | { setByMs: numb
  * is empty.
  */
 export interface JobSpec {
-  among:
-    | JobState
-    | "agent"
-    | "suspended"
-    | "asking"
-    | "finishedWithSteps"
-    | "parent"
-    | "child"
-    | "finishedParent"
-    | "finishedChild"
-    | "any"
-    | "missing"
-    | "forged"
-    | "nameless";
+  among: JobState | "agent" | "any" | "missing" | "forged" | "nameless";
   n: number;
 }
 export type FenceSpec = "none" | "right" | "older" | "newer";
@@ -77,16 +62,6 @@ export interface AckSpec {
   stepStatus?: string;
   /** Reports for limits that the job does not use are dropped, except for a limit named `unknown`. */
   limits?: LimitReport[];
-}
-
-/** The steps to write for one job. Their versions are relative to the job's version, and their deadlines to the clock. */
-export interface UpdateSpec {
-  job: JobSpec;
-  fence: FenceSpec;
-  items: StepWrite[];
-  /** What happens instead to the next undos, if the job is rolling back. */
-  undos?: Omit<StepWrite, "name">[];
-  suspend?: StepUpdate["suspend"];
 }
 
 /** Describes one command. Without a `namespace`, its caller is in `default`. */
@@ -120,7 +95,6 @@ export type Spec = { requestId?: string; namespace?: string } & (
       reason?: string;
       countAttempt?: boolean;
       unstarted?: boolean;
-      betweenSteps?: boolean;
       limits?: LimitReport[];
     }
   | {
@@ -135,7 +109,6 @@ export type Spec = { requestId?: string; namespace?: string } & (
       }[];
     }
   | { do: "lifecycle"; from: FetchFrom; count: number; acks: AckSpec[]; jobs: JobToAdd[]; correlation: number }
-  | { do: "writeSteps"; items: UpdateSpec[] }
   /** The first `resent` entries have the positions of entries that the job already has. */
   | { do: "appendOutput"; job: JobSpec; fence: FenceSpec; resent: number; items: OutputChunk["entries"] }
   /** `holdsAgo` makes a decision name a hold of the job, which may have ended. 0 is the newest. */
@@ -157,8 +130,6 @@ export type Spec = { requestId?: string; namespace?: string } & (
   | { do: "bulkCancel"; of: TaskSpec }
   | { do: "command"; command: Command }
   | ScheduleSpec
-  /** The leader continues the n-th of the dormant calls. */
-  | { do: "continueCall"; n: number }
   | { do: "tick" }
   | { do: "leadership"; pauseMs: number }
   /** Repeats a command with a request ID, like a client that got no response. */

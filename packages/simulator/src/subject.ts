@@ -217,10 +217,6 @@ export class Subject {
     return this.archive.find(this.#engine.finishedSeq(parseJobId(id)!)!)!.bytes;
   }
 
-  callsToContinue(): { jobId: string }[] {
-    return this.#engine.callsToContinue(Infinity, new Set());
-  }
-
   queues(): QueueRecord[] {
     return this.#engine.queues().map(plainQueue);
   }
@@ -238,7 +234,7 @@ export class Subject {
   budgets(): BudgetRecord[] {
     return this.#engine
       .budgets(this.#engine.logTimeMs)
-      .map(({ id: _id, createdMs: _createdMs, resetsMs: _resetsMs, ...budget }) => budget);
+      .map(({ id: _id, createdMs: _createdMs, resetsMs: _resetsMs, reservedUsd: _reservedUsd, ...budget }) => budget);
   }
 
   /** Returns the total usage by queue and model. */

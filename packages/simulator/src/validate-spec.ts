@@ -16,12 +16,8 @@ const queueFields = new Set(["queue", "callbackQueue"]);
  */
 export function validated(command: Command, namespace: string, model: Model): Command {
   const own = new Own(namespace, model);
-  // The names of policies, signals and limits never have a prefix.
-  const inside = own.look(
-    command,
-    "",
-    !/^setPolicy$|^signal$|^(put|delete)Limit$|LimitKey$/.test(command.verb),
-  ) as Command;
+  // The names of policies and limits never have a prefix.
+  const inside = own.look(command, "", !/^setPolicy$|^(put|delete)Limit$|LimitKey$/.test(command.verb)) as Command;
   // Jobs of other namespaces are not selected for a task.
   if (inside.verb === "bulkStart")
     inside.blocks = inside.blocks.map((ids) => ids.filter((id) => !own.stands.has(id))).filter((ids) => ids.length > 0);

@@ -48,11 +48,6 @@ export class WorkflowInvariants {
     if (job?.batchId) this.#batches.get(job.batchId)?.members.push(jobId);
   }
 
-  /** Records that a job has called this many children. */
-  called(children: number): void {
-    this.#due += children;
-  }
-
   completed(jobId: string): void {
     this.#completed.add(jobId);
   }

@@ -42,7 +42,7 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
   const first = state.holder(again);
   if (first) return { jobId: first, status: "duplicate" };
   const lock = given.uniqueKey ? lockName(given.queue, given.uniqueKey) : "";
-  const holder = state.blocker(lock);
+  const holder = state.holder(lock);
   if (holder) {
     if (again) state.locks.set(again, { jobId: holder, untilMs: state.nowMs + idempotencyMs });
     return { jobId: holder, status: "duplicate" };
@@ -121,11 +121,6 @@ export function addJob(state: State, given: NewJob, of?: JobOrigin): { jobId: st
     flow: given.flow,
     timeLimitMs: given.timeLimitMs || undefined,
     uses: [],
-    steps: [],
-    stepsVersion: 0,
-    generations: {},
-    keptDeadlines: new Map(),
-    signals: [],
     output: [],
     outputSent: 0,
     pendingSinceMs: 0,

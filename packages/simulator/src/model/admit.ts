@@ -20,17 +20,11 @@ function full(state: State, given: NewJob): Refused | undefined {
   return noRoom(state, given, new Admitted());
 }
 
-export function cancellingHolder(state: State, { queue, uniqueKey }: NewJob): Refused | undefined {
-  const lock = uniqueKey && lockName(queue, uniqueKey);
-  if (!lock || state.holder(lock) === state.blocker(lock)) return undefined;
-  return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
-}
-
 /** Returns an error if a single job cannot be added. */
 export function refusalOf(state: State, given: NewJob): Refused | undefined {
   return isRepeated(state, given)
     ? undefined
-    : (full(state, given) ?? cancellingHolder(state, given) ?? cannotJoin(state, given) ?? unknownLimit(state, given));
+    : (full(state, given) ?? cannotJoin(state, given) ?? unknownLimit(state, given));
 }
 
 /**
@@ -57,7 +51,7 @@ function noRoom(state: State, given: NewJob, before: Admitted): Refused | undefi
   if (idempotencyKey && before.idempotencyKeys.has(lockName(queue, idempotencyKey))) return undefined;
   if (idempotencyKey) before.idempotencyKeys.add(lockName(queue, idempotencyKey));
   const key = uniqueKey ? lockName(queue, uniqueKey) : "";
-  if (key && (before.keys.has(key) || state.blocker(key))) return undefined;
+  if (key && (before.keys.has(key) || state.holder(key))) return undefined;
   before.keys.add(key);
   const merges = willMerge(state, given, before.requests);
   before.requests.push(given);
@@ -79,7 +73,7 @@ function groupFull(state: State, { queue: name, flow }: NewJob, earlier: readonl
 }
 
 /** Returns the first error that keeps these jobs from being added together. */
-export function refusalOfAll(state: State, jobs: readonly NewJob[], ignoresDepth = false): Refused | undefined {
+export function refusalOfAll(state: State, jobs: readonly NewJob[]): Refused | undefined {
   const before = new Admitted();
   for (const [i, given] of jobs.entries()) {
     const { requestId } = given;
@@ -91,9 +85,9 @@ export function refusalOfAll(state: State, jobs: readonly NewJob[], ignoresDepth
         : ({ kind: "refused", code: "invalid_argument", reason: "REQUIRED", message: "queue is required" } as const)) ??
       ((came && came === requestId.hash) || isRepeated(state, given)
         ? undefined
-        : (cancellingHolder(state, given) ?? cannotJoin(state, given) ?? unknownLimit(state, given))) ??
+        : (cannotJoin(state, given) ?? unknownLimit(state, given))) ??
       (came && came !== requestId.hash ? reused : undefined) ??
-      (came || ignoresDepth || isRepeated(state, given) ? undefined : noRoom(state, given, before));
+      (came || isRepeated(state, given) ? undefined : noRoom(state, given, before));
     if (refusal) return { ...refusal, message: refusal.message && `job ${i}: ${refusal.message}` };
     if (requestId) before.ids.set(requestId.id, requestId.hash);
   }

@@ -35,12 +35,11 @@ export function endIteration(
   const { iteration } = job;
   job.agentCostNanos += nanos(item.usage?.costUsd ?? 0);
   job.note = "";
-  job.approved = undefined;
   job.iterationEndsServingMs = undefined;
   job.attemptsBefore = job.attempt;
   const continues = word === "continue" || word === "hold";
   const held = continues ? holdAfter(state, job, item, word) : undefined;
-  if (item.checkpoint) job.checkpoint = job.savedCheckpoint = item.checkpoint;
+  if (item.checkpoint) job.checkpoint = item.checkpoint;
   job.iterations.push({
     id: ++job.iterationsTotal,
     iteration,

@@ -1,16 +1,15 @@
 // The totals that ancestors keep of their descendants in the model. A finished ancestor has a copy, and the totals of a
-// finished family stay only if an independent descendant may need them, until retention forgets them.
+// finished family stay only if a descendant may need them, until retention forgets them.
 
 import { type Budget, budgetsOf, maxCostOf } from "./budgets.js";
 import type { Job, State } from "./state.js";
 
-/** What a job itself has cost and got approved, and which limits it has. */
+/** What a job itself has cost, and which limits it has. */
 interface Account {
   costNanos: number;
   agentCostNanos: number;
   maxCostNanos: number;
   budgets: Budget[];
-  wasApproved?: boolean;
   isAgent?: boolean;
 }
 
@@ -20,12 +19,6 @@ export interface Totals {
   descendantNanos: number;
   /** The part of that cost which the finished ancestor's copy has too. */
   archivedNanos: number;
-  /** Whether a descendant can run, or has changed the totals, while the ancestor is finished. */
-  hasIndependent: boolean;
-  /** Whether a question of a descendant was approved, or a reviewer has released a descendant. */
-  hasApproval: boolean;
-  /** Whether a descendant was moved, was held for a decision, or has left work to undo that its call does not record. */
-  hasIntervention: boolean;
   /** Whether retention had forgotten the totals when a member of the family was retried. */
   isUnknown: boolean;
   /** When the ancestor or a descendant last finished. */
@@ -37,30 +30,20 @@ export interface Totals {
 /** A job or an ancestor, with amounts that include its descendants. */
 export type Payer = Account & { job: Job; totals?: Totals };
 
-function ancestorTotals(state: State, { lineage }: Job): Totals[] {
+export function ancestorTotals(state: State, { lineage }: Job): Totals[] {
   return lineage?.ancestors.map((one) => state.totals.get(one)!) ?? [];
-}
-
-export function ancestorTotalsToChange(state: State, job: Job): Totals[] {
-  const all = ancestorTotals(state, job);
-  for (const totals of all) totals.hasIndependent ||= totals.final !== undefined;
-  return all;
 }
 
 /** Gives a new or retried job's ancestors their totals, unless they have them. `endedMs` is when it left the family. */
 export function joinFamily(state: State, job: Job, endedMs = Infinity): void {
   for (const one of [...(job.lineage?.ancestors ?? []), ...(job.hasDescendants ? [job] : [])])
     addTotals(state, one, endedMs);
-  for (const totals of ancestorTotals(state, job)) {
-    totals.unfinished.add(job);
-    totals.hasIndependent ||= !job.call || job.call.detached || Boolean(job.agent || job.chainSpec);
-  }
+  for (const totals of ancestorTotals(state, job)) totals.unfinished.add(job);
   const own = state.totals.get(job);
   if (!own || !job.archivedTotals) return;
   own.final = undefined;
   own.descendantNanos += job.archivedTotals.descendantNanos - own.archivedNanos;
-  for (const flag of ["isUnknown", "hasApproval", "hasIntervention", "hasIndependent"] as const)
-    own[flag] ||= job.archivedTotals[flag];
+  own.isUnknown ||= job.archivedTotals.isUnknown;
 }
 
 function addTotals(state: State, job: Job, endedMs: number): void {
@@ -69,15 +52,7 @@ function addTotals(state: State, job: Job, endedMs: number): void {
   if (state.totals.has(job)) return;
   const isUnknown = hadTotals && endedMs <= state.totalsForgottenUntilMs;
   const final = hadTotals ? { costNanos: 0, agentCostNanos: 0, maxCostNanos: Infinity, budgets: [] } : undefined;
-  const flags = { isUnknown, hasApproval: isUnknown, hasIntervention: isUnknown, hasIndependent: false };
-  state.totals.set(job, { unfinished: new Set(), descendantNanos: 0, archivedNanos: 0, endedMs: 0, ...flags, final });
-}
-
-/** Makes the ancestors of a finished child remember that it was moved. */
-export function noteMoveOfFinished(state: State, job: Job): void {
-  for (const one of job.lineage?.ancestors ?? []) addTotals(state, one, job.endedMs!);
-  for (const totals of ancestorTotalsToChange(state, job))
-    Object.assign(totals, { hasIntervention: true, endedMs: Math.max(totals.endedMs, state.nowMs) });
+  state.totals.set(job, { unfinished: new Set(), descendantNanos: 0, archivedNanos: 0, endedMs: 0, isUnknown, final });
 }
 
 export function leaveFamily(state: State, job: Job): void {
@@ -93,16 +68,15 @@ export function leaveFamily(state: State, job: Job): void {
     const totals = state.totals.get(one)!;
     totals.unfinished.delete(job);
     totals.endedMs = Math.max(totals.endedMs, state.nowMs);
-    if (isOver(totals) && !(totals.hasIndependent && hasSomethingToRemember(state, one))) state.totals.delete(one);
+    if (isOver(totals) && !hasSomethingToRemember(state, one)) state.totals.delete(one);
   }
 }
 
 const isOver = ({ final, unfinished }: Totals): boolean => final !== undefined && unfinished.size === 0;
 
 function hasSomethingToRemember(state: State, job: Job): boolean {
-  const { final, descendantNanos, hasApproval, hasIntervention } = state.totals.get(job)!;
-  const { costNanos, maxCostNanos, budgets, isAgent, wasApproved } = final!;
-  if (hasApproval || hasIntervention || wasApproved) return true;
+  const { final, descendantNanos } = state.totals.get(job)!;
+  const { costNanos, maxCostNanos, budgets, isAgent } = final!;
   if (isAgent || maxCostNanos < Infinity || budgets.length > 0) return true;
   return costNanos + descendantNanos > 0 && globalLimits(state, job).length > 0;
 }
@@ -120,9 +94,9 @@ export function forgetTotals(state: State, endedBeforeMs: number): void {
 }
 
 function accountOf(state: State, job: Job): Account {
-  const { costNanos, agentCostNanos, wasApproved } = job;
+  const { costNanos, agentCostNanos } = job;
   const limits = { isAgent: job.agent !== undefined, maxCostNanos: maxCostOf(job), budgets: budgetsOf(state, job) };
-  return { costNanos, agentCostNanos, wasApproved, ...limits };
+  return { costNanos, agentCostNanos, ...limits };
 }
 
 const isSame = (a: Budget, b: Budget): boolean =>

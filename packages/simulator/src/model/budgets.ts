@@ -1,11 +1,10 @@
 // Budgets and usage in the model. It keeps every usage report, and computes totals from them when they are needed.
 
-import { ancestorTotalsToChange, type Payer, payersOf } from "./ancestors.js";
-import { requestCancellation } from "./cancellation.js";
+import { ancestorTotals, type Payer, payersOf } from "./ancestors.js";
 import type { BudgetRecord, CommandOf, Outcome, UsageReport } from "./command.js";
 import { endHold, type Hold, hold, isBudgetHold } from "./holds.js";
+import { cancelJob } from "./operator-verbs.js";
 import type { Handlers, Job, State } from "./state.js";
-import type { Step } from "./steps.js";
 import { namespaceOf, ownNameOf } from "./workflows.js";
 
 export const budgetCommands: Handlers = { setBudget, deleteBudget };
@@ -37,8 +36,6 @@ export interface Budget {
   dueMs?: number;
   /** See `State.made`. */
   made: number;
-  /** A tag's budget counts only the reservations that have changed since this number of `State.made`. */
-  countsSince: number;
 }
 
 /** A period for which the engine stores usage totals: a minute, an hour or a day. */
@@ -129,7 +126,7 @@ export function fetchRefusal(state: State, queues: readonly string[]): Outcome |
 
 /** Returns a hold if a budget requires holding this job instead of leasing it. */
 export function mustHold(state: State, job: Job): Omit<Hold, "id"> | undefined {
-  if (job.overruled || job.reservesFirst) return undefined;
+  if (job.overruled) return undefined;
   const reason = spentReason(state, job);
   if (reason) return { kind: "budget", reason };
   if (!isAncestorOverLimit(state, job)) return undefined;
@@ -171,7 +168,7 @@ export function isReport(usage: UsageReport | undefined): usage is UsageReport {
 }
 
 /** Records a usage report in the ledger, the budgets and the job. */
-export function charge(state: State, job: Job, usage: UsageReport, byAck: boolean, wasReserved = false): void {
+export function charge(state: State, job: Job, usage: UsageReport, byAck: boolean): void {
   const cost = nanos(usage.costUsd);
   const model = (usage.model ?? "").trim();
   state.reports.push({
@@ -189,8 +186,7 @@ export function charge(state: State, job: Job, usage: UsageReport, byAck: boolea
     budget.day = today(state);
   }
   job.costNanos += cost;
-  if (cost > 0) for (const totals of ancestorTotalsToChange(state, job)) totals.descendantNanos += cost;
-  if (cost > 0 && !wasReserved) job.reservesFirst = false;
+  if (cost > 0) for (const totals of ancestorTotals(state, job)) totals.descendantNanos += cost;
 }
 
 /** Returns true if a running job is over a per-job budget, which may then hold or cancel it. */
@@ -198,89 +194,20 @@ export function enforcePerJobBudget(state: State, job: Job): boolean {
   const action = perJobVerdict(state, job);
   if (action === "hold")
     holdForBudget(state, job, { kind: "job_budget", reason: `per-job budget exceeded for job "${job.id}"` });
-  else if (action === "reject")
-    requestCancellation(state, job, { reason: "per-job budget exceeded", isOverBudget: true });
+  else if (action === "reject") cancelJob(state, job, "per-job budget exceeded");
   return action !== undefined;
 }
 
-/** Replaces a step's reservation, if it has one, with its usage. If the cost is unknown, it is the reservation. */
-export function chargeStep(state: State, job: Job, step: Step, reported: UsageReport | undefined): void {
-  const wasReserved = step.reservedNanos > 0;
-  const lacksCost = !reported || (nanos(reported.costUsd) === 0 && (reported.inputTokens ?? 0) > 0);
-  const usage = lacksCost ? { ...reported, costUsd: step.reservedNanos / 1e9 } : reported;
-  if (wasReserved) job.reservedMade = ++state.made;
-  step.costEstimated ||= wasReserved && lacksCost;
-  const wasCovered = nanos(usage.costUsd) <= step.reservedNanos;
-  step.reservedNanos = 0;
-  if (!isReport(usage)) return;
-  charge(state, job, usage, false, wasCovered);
-  step.costNanos += nanos(usage.costUsd);
-  job.agentCostNanos += nanos(usage.costUsd);
-}
-
-export function reservedBy(jobs: readonly Job[]): number {
-  return jobs.flatMap(({ steps }) => steps).reduce((sum, step) => sum + step.reservedNanos, 0);
-}
-
-function reservedIn(state: State, budget: Budget): number {
-  const counted = state.unfinished().filter(({ reservedMade = 0 }) => reservedMade > budget.countsSince);
-  return reservedBy(counted.filter((job) => budgetsOf(state, job).includes(budget)));
-}
-
-interface Exceeded {
-  isShared?: boolean;
-  name: string;
-  action: OnExceed;
-}
-
-const limitOf = (kind: string, { namespace, scope, target, onExceed }: Budget): Exceeded => ({
-  name: `${kind} ${namespace} ${scope} ${target}`,
-  action: onExceed,
-  isShared: namespace === "" && scope !== "queue",
-});
-
-/** Returns the limits that a job would exceed by spending this amount, with or without all reservations. */
-export function exceededBy(state: State, job: Job, amount: number, withReserved = false): Exceeded[] {
-  const daily = budgetsOf(state, job).filter(
-    (budget) =>
-      spent(state, budget) + amount + (withReserved ? reservedIn(state, budget) : 0) > (budget.daily ?? Infinity),
-  );
-  const limits = daily.map((budget) => limitOf("daily", budget));
-  for (const budget of budgetsOf(state, job)) {
-    if (budget.namespace !== "" || budget.scope === "queue" || budget.daily === undefined) continue;
-    const share = Math.min(budget.daily / 4, (budget.daily - spent(state, budget)) / 2);
-    const neighbours = state.unfinished().filter(({ queue }) => namespaceOf(queue) === namespaceOf(job.queue));
-    const reserved = withReserved ? Math.min(reservedBy(neighbours), reservedIn(state, budget)) : 0;
-    if (reserved + amount > share) limits.push(limitOf("share", budget));
-  }
-  for (const payer of payersOf(state, job)) {
-    const { job: one, totals } = payer;
-    const family = state.unfinished().filter((other) => other === one || other.lineage?.ancestors.includes(one));
-    const added = totals?.isUnknown ? Infinity : amount + (withReserved ? reservedBy(family) : 0);
+/** Reports whether any further cost of a job would exceed a budget that all namespaces share. */
+export function exceedsSharedBudget(state: State, job: Job): boolean {
+  const perJob = payersOf(state, job).flatMap((payer) => {
+    if (!payer.totals?.isUnknown) return overPerJobLimit(payer, 1);
     // If a finished ancestor's limits are unknown, the job's own stand in for them.
-    if (totals?.isUnknown && totals.final)
-      Object.assign(payer, { budgets: budgetsOf(state, job), maxCostNanos: job.lineage!.maxCostNanos });
-    limits.push(...overPerJobLimit(payer, added).map((budget) => limitOf(one.id, budget)));
-    if (payer.agentCostNanos + added > payer.maxCostNanos) limits.push({ name: one.id, action: "hold" });
-  }
-  return limits.filter(({ action }) => action !== "alert_only");
-}
-
-/** Decides about a reservation. An approval covers its own step, amount and limits, unless a budget rejects that. */
-export function reserve(state: State, job: Job, step: string, amount: number): "granted" | "wait" | "hold" | "reject" {
-  job.reservesFirst = true;
-  const isApproved = job.approved?.step === step && amount <= job.approved.nanos!;
-  const counts = ({ name, action }: Exceeded): boolean =>
-    !isApproved || action === "reject" || !job.approved!.limits!.includes(name);
-  if (exceededBy(state, job, amount, true).some(counts)) {
-    const actions = exceededBy(state, job, amount)
-      .filter(counts)
-      .map(({ action }) => action);
-    return actions.includes("reject") ? "reject" : actions.length > 0 ? "hold" : "wait";
-  }
-  if (isApproved) job.approved = undefined;
-  job.reservedMade = ++state.made;
-  return "granted";
+    return overPerJobLimit(payer.totals.final ? { ...payer, budgets: budgetsOf(state, job) } : payer, Infinity);
+  });
+  return [...budgetsOf(state, job).filter((budget) => dailyReached(state, budget)), ...perJob].some(
+    ({ namespace, scope, onExceed }) => namespace === "" && scope !== "queue" && onExceed !== "alert_only",
+  );
 }
 
 function bucket(state: State, names: string, atMs: number, spanMs: number): void {
@@ -336,7 +263,6 @@ export function releaseDue(state: State): void {
 }
 
 export function stillOverBudget(state: State, job: Job, held: Hold): boolean {
-  if (held.kind === "reservation") return exceededBy(state, job, held.nanos!).length > 0;
   if (held.kind === "budget") return spentReason(state, job) !== undefined;
   return isOverPerJobBudget(state, job) || isAncestorOverLimit(state, job);
 }
@@ -365,7 +291,6 @@ function setBudget(state: State, command: CommandOf<"setBudget">): Outcome {
     day: today(state),
     dueMs: daily === undefined ? undefined : (today(state) + 1) * dayMs,
     made: ++state.made,
-    countsSince: old?.countsSince ?? (scope === "tag" ? state.made : 0),
   };
   if (old) state.budgets.splice(state.budgets.indexOf(old), 1);
   state.budgets.push(budget);
@@ -403,7 +328,6 @@ export function budgetRecord(state: State, budget: Budget): BudgetRecord {
     perJobUsd: budget.perJob === undefined ? undefined : budget.perJob / 1e9,
     onExceed: budget.onExceed,
     spentUsd: spent(state, budget) / 1e9,
-    reservedUsd: reservedIn(state, budget) / 1e9,
     exceeded: dailyReached(state, budget),
   };
 }

@@ -1,11 +1,7 @@
 // Bulk operations in the model, which run either immediately or as a background task.
 
 import type { BulkCommand, BulkTaskRecord, BulkWord, Command, CommandOf, Outcome } from "./command.js";
-import { mayRetryAlone } from "./continuation.js";
-import { undosAllowRetry } from "./rollback.js";
 import type { State } from "./state.js";
-import { needsFromStep } from "./steps.js";
-import { ended } from "./workflows.js";
 
 type Run = (single: Command) => Outcome;
 
@@ -45,11 +41,7 @@ export function bulk(state: State, command: BulkCommand, run: Run): Outcome {
 function doOne(state: State, action: Parameters<typeof single>[0], jobId: string, run: Run): BulkWord {
   const job = state.jobs.get(jobId);
   if (action.action === "retry" && (job?.state === "active" || job?.state === "held")) return "wrong_state";
-  const mayRestart = action.action === "retry" || (action.action === "requeue" && job?.state === "dead");
-  const cannotContinue = job !== undefined && (needsFromStep(job) || (ended(job) && !undosAllowRetry(job, {})));
-  const needsChoice = mayRestart && cannotContinue && mayRetryAlone(state, job);
-  const word = wordOf(run(single(action, jobId)), state.jobs.has(jobId));
-  return word === "wrong_state" && needsChoice ? "needs_from_step" : word;
+  return wordOf(run(single(action, jobId)), state.jobs.has(jobId));
 }
 
 export function single(
@@ -176,7 +168,6 @@ export function bulkTaskRecord(task: BulkTask): BulkTaskRecord {
     ...{ processed: all.length - count("waiting"), affected: count("done"), notFound: count("not_found") },
     ...{
       wrongState: count("wrong_state"),
-      needsFromStep: count("needs_from_step"),
       refused: count("refused"),
       createdMs,
       stepMs,

@@ -143,40 +143,12 @@ export interface HeartbeatUpdate {
   usage?: UsageReport;
 }
 
-/** A change to one step. It has exactly one of the optional fields. */
-export interface StepWrite {
-  name: string;
-  afterVersion: number;
-  run?: { result: string; error?: string; retryable?: boolean; usage?: UsageReport };
-  wait?: { signals?: string[]; steps?: string[]; question?: string; timeoutMs?: number; deadlineMs?: number };
-  call?: { job: NewJob; detached: boolean };
-  reserveUsd?: number;
-  settle?: UsageReport;
-  handled?: boolean;
-  begin?: boolean;
-  cancel?: boolean;
-  skipSignal?: string;
-  undoKey?: string;
-  maxAttempts?: number;
-  inserted?: boolean;
-  uncancellable?: boolean;
-}
+/** A message in which any field can be omitted. */
+type Sparse<T> = T extends (infer Item)[] ? Sparse<Item>[] : T extends object ? { [K in keyof T]?: Sparse<T[K]> } : T;
 
-export interface StepUpdate {
-  jobId: string;
-  fence: number;
-  steps: StepWrite[];
-  suspend?: { steps: string[]; count: number };
-}
-
-/** The result of an update has either an error reason or the job's state. The other fields are set for an active job. */
-export interface StepUpdateOutcome {
-  error?: string;
-  state?: string;
-  attemptsLeft?: number;
-  /** Whether a reservation has to be tried again later. */
-  mustWait?: boolean;
-}
+/** The model has no steps. The workers in `steps/` send these updates, and get these results. */
+export type StepUpdate = Sparse<RequestOf<"writeSteps">["updates"][number]>;
+export type StepUpdateResult = ResponseOf<"writeSteps">["results"][number];
 
 export interface OutputChunk {
   jobId: string;
@@ -220,7 +192,7 @@ export interface BulkCommand {
   of?: { serial: number; block: number; places: number[] };
 }
 /** The outcome for one job of a bulk operation. */
-export type BulkWord = "done" | "not_found" | "wrong_state" | "needs_from_step" | "refused" | "again";
+export type BulkWord = "done" | "not_found" | "wrong_state" | "refused" | "again";
 
 /** The commands whose shape differs from their request, mostly so that programs and tests can omit fields. */
 type HandWrittenCommand =
@@ -241,6 +213,8 @@ type HandWrittenCommand =
       /** A delay that replaces the job's back-off. */
       retryAfterMs?: number;
       final?: boolean;
+      reason?: string;
+      failedSteps?: string[];
       limits?: LimitReport[];
     }
   /** With `keep`, the job keeps running. The new jobs of a commit have no request IDs. */
@@ -265,7 +239,6 @@ type HandWrittenCommand =
       reason?: string;
       countAttempt?: boolean;
       unstarted?: boolean;
-      betweenSteps?: boolean;
       limits?: LimitReport[];
     }
   | { verb: "heartbeat"; jobs: Record<string, HeartbeatUpdate> }
@@ -276,9 +249,10 @@ type HandWrittenCommand =
       holdId?: string;
       note?: string;
       fromStep?: string;
-      fromStart?: boolean;
-      keepSteps?: boolean;
       force?: boolean;
+      asNew?: boolean;
+      skipUndo?: boolean;
+      undoAnyway?: boolean;
       ifState?: string[];
     }
   | { verb: "appendOutput"; chunks: OutputChunk[] }
@@ -291,9 +265,6 @@ type HandWrittenCommand =
       checkpoint: string;
       note: string;
       holdId?: string;
-      fromStep?: string;
-      fromStart?: boolean;
-      keepSteps?: boolean;
     }
   | {
       verb: "setBudget";
@@ -339,7 +310,6 @@ type HandWrittenCommand =
       paused?: boolean;
     }
   | { verb: "scheduleSlots"; slots: ReportedSlots[] }
-  | { verb: "continueCall"; jobId: string; parentId: string; step: string }
   /** The log names the dependency by the engine's `serial`, and the test looks up its job ID. */
   | { verb: "failDependents"; serial: number; dependency?: string }
   | { verb: "tick" }
@@ -418,14 +388,14 @@ export type Outcome =
   | { kind: "ackedBatch"; acked: number; statuses: AckStatus[] }
   | {
       kind: "failed";
-      status: "retrying" | "dead" | "held" | "cancelled" | "scheduled";
+      status: "retrying" | "dead" | "held" | "cancelled" | "parked" | "rolling_back";
       nextAttemptMs?: number;
       attemptsRemaining: number;
     }
   | { kind: "stepped"; state: string; jobIds: string[]; statuses: EnqueueStatus[]; logIndex: number }
   /** `errors` has the reason for each rejected chunk, and an empty string for the others. */
   | { kind: "outputAppended"; errors: string[] }
-  | { kind: "stepsWritten"; results: StepUpdateOutcome[] }
+  | { kind: "stepsWritten"; results: StepUpdateResult[] }
   | { kind: "released"; status: string }
   | { kind: "extended"; jobs: Record<string, { status: "ok" | "cancel"; reason: string; budgetExceeded: boolean }> }
   | { kind: "budget"; budget: BudgetRecord }

@@ -1,24 +1,15 @@
 // Who waits for whom in the model. Unlike the engine, it follows every link, and has neither shortcuts nor a limit.
 
 import type { Outcome } from "./command.js";
-import { takesOutcome } from "./continuation.js";
 import { sequenceOf } from "./sequences.js";
 import type { Job, State } from "./state.js";
-import { finishStep, isOpen, type Step } from "./steps.js";
 import { ended } from "./workflows.js";
 
 export const deadlock: Outcome = { kind: "refused", code: "failed_precondition", reason: "DEADLOCK" };
 
-function needsChild(job: Job, call: Step): boolean {
-  const isInRace = job.steps.some((wait) => isOpen(wait) && wait.steps.includes(call.name));
-  return call.kind === "call" && (!call.detached || isInRace || job.suspension?.steps.includes(call) === true);
-}
-
-/** Returns the IDs of an unfinished job's unmet dependencies, and of the children that it needs. */
+/** Returns the IDs of an unfinished job's unmet dependencies. */
 function neededIds(job: Job): string[] {
-  const calls = job.steps.filter((step) => isOpen(step) && needsChild(job, step));
-  const unmet = job.dependsOn.filter((id) => !job.met.has(id));
-  return [...unmet, ...calls.map(({ childJobId }) => childJobId)];
+  return job.dependsOn.filter((id) => !job.met.has(id));
 }
 
 /** Returns the unfinished jobs with these IDs and all that they wait for, as if the job `without` did not exist. */
@@ -40,10 +31,7 @@ function awaitedIds(state: State, job: Job): string[] {
 
 /** Reports whether any of these jobs waits for `job`, or would do so once that has been retried. */
 function leadsTo(state: State, ids: string[], job: Job): boolean {
-  const reopensCall = (parent: Job): boolean =>
-    ended(job) &&
-    parent.steps.some((call) => call.childJobId === job.id && takesOutcome(parent, call) && needsChild(parent, call));
-  return reachedFrom(state, ids, job).some((other) => neededIds(other).includes(job.id) || reopensCall(other));
+  return reachedFrom(state, ids, job).some((other) => neededIds(other).includes(job.id));
 }
 
 /** Returns the first job that waits for `job` in the sequence that it has in a queue. */
@@ -62,12 +50,6 @@ export function goAhead(state: State, job: Job, other: Job): void {
   state.sequenced.splice(state.sequenced.indexOf(other), 0, state.sequenced.pop()!);
   job.isBehind = sequenceOf(state, job)[0] !== job;
   other.isBehind = true;
-}
-
-export function failIfDeadlocked(state: State, job: Job, call: Step): boolean {
-  if (!isOpen(call) || !needsChild(job, call) || !reachedFrom(state, [call.childJobId]).includes(job)) return false;
-  finishStep(state, job, call, { state: "failed", errorReason: "DEADLOCK" });
-  return true;
 }
 
 /** Returns a job that waits for itself. Every cycle passes through a sequence. */

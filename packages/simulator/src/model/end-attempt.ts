@@ -2,15 +2,11 @@
 
 import { agentLimits, agentWord, endIteration } from "./agent.js";
 import { charge, isReport, nanos, perJobVerdict } from "./budgets.js";
-import { awaitUndoingChildren, cancelIfWithoutSteps, hasReceivedCancellation } from "./cancellation.js";
 import type { AckItem, AckStatus, Outcome } from "./command.js";
 import { hold } from "./holds.js";
 import { claimStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
-import { rollBackCancelled, rollbackAckRefusal, startRollback } from "./rollback.js";
 import type { Job, State } from "./state.js";
-import { closeSteps, interruptFunctions } from "./steps.js";
-import { finalError } from "./unfinished-undos.js";
 
 const delayMsMax = 366 * 86_400_000;
 
@@ -22,17 +18,11 @@ export function accepted(status: AckStatus): boolean {
 export function failAttempt(
   state: State,
   job: Job,
-  reported: string,
+  error: string,
   backtrace: string,
   { retryAfterMs, final }: { retryAfterMs?: number; final?: boolean } = {},
 ): number {
-  const attempts = final ? 0 : interruptFunctions(state, job);
-  let remaining = Math.max(0, attempts - (job.attempt - job.attemptsBefore));
-  if (remaining === 0 && startRollback(state, job, reported)) {
-    job.attemptsBefore = job.attempt;
-    remaining = Math.max(1, job.maxRetries);
-  }
-  const error = remaining === 0 ? finalError(job, reported) : reported;
+  const remaining = final ? 0 : Math.max(0, job.maxRetries - (job.attempt - job.attemptsBefore));
   state.noteFailure(job, error, backtrace);
   job.suspicion = undefined;
   state.queue(job.queue).failed++;
@@ -44,7 +34,7 @@ export function failAttempt(
     state.endLease(job);
     job.state = "retrying";
     job.failedMs = state.nowMs;
-    job.dueMs = state.nowMs + (job.attempt === job.attemptsBefore ? 0 : (retryAfterMs ?? backoffMs(state, job)));
+    job.dueMs = state.nowMs + (retryAfterMs ?? backoffMs(state, job));
   }
   return remaining;
 }
@@ -67,13 +57,7 @@ interface Settled {
 /**
  * Checks an ack's lease, status and budget, in this order. Then it completes the job, or lets an agent job continue.
  */
-export function acknowledge(
-  state: State,
-  item: AckItem,
-  keepAbsentResult: boolean,
-  frameOf?: string,
-  mayReplay = true,
-): Settled {
+export function acknowledge(state: State, item: AckItem, keepAbsentResult: boolean, frameOf?: string): Settled {
   const job = state.jobs.get(item.jobId);
   const lease = claimStatus(state, job, item.fence, frameOf);
   if (!job || lease !== "acked") return { status: lease };
@@ -98,49 +82,29 @@ export function acknowledge(
       };
     }
   }
-  const refusal = rollbackAckRefusal(job) ?? strayReport(job, item.limits);
+  const refusal = strayReport(job, item.limits);
   if (refusal) return { status: "refused", refusal };
   if (isReport(item.usage)) charge(state, job, item.usage, true);
   applyReports(state, job, item.limits);
-  const ofChildren = mayReplay ? awaitUndoingChildren(state, job) : undefined;
-  if (typeof ofChildren === "object") failAttempt(state, job, ofChildren.error, "", { final: true });
-  if (ofChildren || (hasReceivedCancellation(job) && rollBackCancelled(state, job))) return { status: "acked" };
-  const { iteration } = job;
-  const isCancelled = hasReceivedCancellation(job);
-  const wantsMore = word === "continue" || word === "hold";
-  const continues = wantsMore && !isCancelled;
-  const held = wantsMore || agentLimits(job) ? endIteration(state, job, item, isCancelled ? "done" : word) : undefined;
+  const continues = word === "continue" || word === "hold";
+  const held = continues || agentLimits(job) ? endIteration(state, job, item, word) : undefined;
   const result = item.result || (keepAbsentResult || continues ? "" : "{}");
   if (result) job.result = result;
-  if (item.checkpoint) job.checkpoint = job.savedCheckpoint = item.checkpoint;
+  if (item.checkpoint) job.checkpoint = item.checkpoint;
   const status = !continues ? "acked" : held === undefined ? "continued" : "held";
   job.suspicion = undefined;
   if (status === "continued") state.makePending(job);
   else if (held) hold(state, job, held);
-  else if (isCancelled) endAsCancelled(state, job);
   else {
     state.endLease(job);
     job.state = "completed";
     job.completedMs = state.nowMs;
-    state.ended(job, "succeeded", { result, sentResult: item.result, exit: stepWord === "exit" });
-  }
-  if (continues && word === "continue") cancelIfWithoutSteps(state, job);
-  if (
-    continues &&
-    word === "continue" &&
-    job.steps.length + job.keptDeadlines.size + Object.keys(job.generations).length > 0
-  ) {
-    closeSteps(state, job);
-    job.steps = [];
-    job.stepsVersion = job.uncertainBefore = 0;
-    job.generations = {};
-    job.keptDeadlines.clear();
-    job.iteration = iteration + 1;
+    state.ended(job, "succeeded", { result, exit: stepWord === "exit" });
   }
   return {
     status,
     agent: agentLimits(job) && {
-      state: isCancelled ? "completed" : job.state,
+      state: job.state,
       holdReason: held?.reason ?? "",
       iteration: job.iteration,
     },

@@ -70,7 +70,6 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       takeTurn(queue, job);
       job.attempt++;
       job.outputSent = 0;
-      for (const step of job.steps) step.dormant &&= "requested";
       job.fence = ++state.fences;
       job.workerId = from.workerId;
       job.hostname = from.hostname;
@@ -80,8 +79,7 @@ export function grant(state: State, from: FetchFrom, countMax: number): Grant[] 
       // A timeout starts at the fetch, and heartbeats do not extend it.
       job.iterationEndsServingMs = state.servingMs + timeoutOf(job).ms;
       job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
-      if (queue.rateLimit > 0 && !job.resumes) queue.grantsMs.push(state.nowMs);
-      job.resumes = false;
+      if (queue.rateLimit > 0) queue.grantsMs.push(state.nowMs);
       grants.push(grantOf(job));
     }
   }

@@ -64,26 +64,19 @@ export function nextJob(state: State, queue: Queue): Job | undefined {
 
 /** Among the jobs of one priority whose keys are open, the lowest share wins, and then the earliest turn. */
 function firstOfLine(state: State, queue: Queue, line: readonly Job[]): Job | undefined {
-  if (line.length === 0) return undefined;
+  if (line.length === 0 || state.roomIn(queue) === 0) return undefined;
   const openKeys = allKeys(state).filter((key) => stateOf(state, key) === "open");
-  const paidKeys = [...openKeys, ...allKeys(state).filter((key) => stateOf(state, key) === "rate_limited")];
-  const hasRoom = state.roomIn(queue) > 0;
-  const open = line.filter((job) =>
-    job.resumes
-      ? state.roomIn(queue, job) > 0 && job.uses.every(({ key }) => paidKeys.includes(key))
-      : hasRoom && job.uses.every(({ key }) => openKeys.includes(key)),
-  );
+  const open = line.filter((job) => job.uses.every(({ key }) => openKeys.includes(key)));
   const active = state.jobsOf(queue.name, "active").map(groupOf);
-  const passes = (job: Job) => sharedKeys(state, job).every((key) => (job.resumes ? paidKeys : openKeys).includes(key));
+  const passes = (job: Job) => sharedKeys(state, job).every((key) => openKeys.includes(key));
   const plain = open.find((job) => groupOf(job) === undefined && passes(job));
   const share = (job: Job): number =>
     Math.floor(active.filter((group) => group === groupOf(job)).length / weightOf(queue, groupOf(job)));
   const turn = (job: Job): number => queue.turns.get(groupOf(job))!;
   const fairly = (a: Job, b: Job): number => share(a) - share(b) || turn(a) - turn(b);
-  const ranked = open.filter((job) => groupOf(job) !== undefined).sort(fairly);
-  // A job that waits for a shared key holds back those behind it. Woken jobs have a line of their own.
-  const heads = [ranked.find((job) => job.resumes), ranked.find((job) => !job.resumes)];
-  const grouped = ranked.find((job) => heads.includes(job) && passes(job));
+  const [first] = open.filter((job) => groupOf(job) !== undefined).sort(fairly);
+  // A job that waits for a shared key holds back those behind it.
+  const grouped = first && passes(first) ? first : undefined;
   if (!plain || !grouped) return plain ?? grouped;
   const order = fairly(plain, grouped) || plain.pendingSinceMs - grouped.pendingSinceMs || plain.seq - grouped.seq;
   return order < 0 ? plain : grouped;
@@ -102,17 +95,16 @@ export function groupRecords(state: State, queue: Queue): GroupRecord[] {
 
 /**
  * Counts the jobs of a queue that could start together. The server promises an exact number only for simple cases, so
- * this is undefined if a job has several limits or a higher cost, or if it can pass a rate limit.
+ * this is undefined if a job has several limits or a higher cost.
  */
 export function runnable(state: State, queue: Queue): number | undefined {
   const jobs = queue.lines.flat();
   const shared = jobs.flatMap((job) => sharedKeys(state, job));
   if (shared.length > 0) {
-    if (jobs.some(({ resumes, uses }) => resumes || uses.length > 0)) return undefined;
+    if (jobs.some(({ uses }) => uses.length > 0)) return undefined;
     return Math.min(jobs.length, state.roomIn(queue), ...shared.map((key) => freeUnits(state, key)));
   }
   if (jobs.some(({ uses }) => uses.length > 1 || uses[0]?.cost > 1)) return undefined;
-  if (jobs.some(({ resumes, uses }) => resumes && (uses.length > 0 || queue.rateLimit > 0))) return undefined;
   const fitting = jobs.filter(({ uses: [use] }, i) => {
     return !use || jobs.slice(0, i).filter(({ uses }) => uses[0]?.key === use.key).length < freeUnits(state, use.key);
   });

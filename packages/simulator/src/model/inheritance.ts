@@ -47,18 +47,10 @@ function inherited(parent: Job, own: Pick<NewJob, "priority" | "tags" | "flow">)
   };
 }
 
-export function addChild(
-  state: State,
-  parent: Job,
-  child: NewJob,
-  call?: { detached: boolean },
-): ReturnType<typeof addJob> {
+export function addChild(state: State, parent: Job, child: NewJob): ReturnType<typeof addJob> {
   const added = addJob(state, withInheritance(parent, child));
   if (!isChildOf(parent, child) || (added.status !== "pending" && added.status !== "scheduled")) return added;
-  parent.hasUnrecordedChildren ||= !call;
   const job = state.jobs.get(added.jobId)!;
-  job.call = call && { ...call, dueMs: job.dueMs };
-  job.isCoveredByApproval = parent.isCoveredByApproval || parent.wasApproved || state.totals.get(parent)?.hasApproval;
   setLineage(state, job, {
     ancestors: [...(parent.lineage?.ancestors ?? []), parent],
     queues: [...(parent.lineage?.queues ?? []), parent.queue],

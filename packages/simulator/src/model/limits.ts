@@ -180,7 +180,6 @@ function charge(use: Use, units: number): void {
 export function chargeStart(state: State, job: Job): void {
   for (const use of [...job.uses, ...sharedKeys(state, job).map((key) => ({ key, cost: 1, charged: 0 }))]) {
     use.charged = 0;
-    if (job.resumes) continue;
     charge(use, use.cost);
     use.key.limit.starts++;
   }

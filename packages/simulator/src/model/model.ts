@@ -31,7 +31,6 @@ import { setClock } from "./set-clock.js";
 import type { Handlers } from "./state.js";
 import { State } from "./state.js";
 import { jobRecord, queueRecord } from "./state-records.js";
-import { stepCommands } from "./step-verbs.js";
 import { failDependents, nextTickMs, tick } from "./tick.js";
 import { workerCommands } from "./worker-verbs.js";
 import {
@@ -54,7 +53,6 @@ const handlers: Handlers = {
   ...scheduleCommands,
   ...limitCommands,
   ...groupCommands,
-  ...stepCommands,
   createBatch,
   sealBatch,
   setDepthLimit,

@@ -1,23 +1,18 @@
 // The commands with which operators manage jobs and queues, in the model.
 
-import { joinFamily, noteMoveOfFinished } from "./ancestors.js";
+import { joinFamily } from "./ancestors.js";
 import { releaseSoon } from "./budgets.js";
-import { allowsCancel, noteInterruption, requestCancellation } from "./cancellation.js";
 import type { CommandOf, JobState, JobVerb, Outcome, QueueVerb } from "./command.js";
 import { jobVerbs, queueVerbs } from "./command.js";
-import { mayRetryAlone, reattachChild } from "./continuation.js";
 import { deadlock, firstWaiter, goAhead, retryWouldDeadlock } from "./deadlocks.js";
 import { groupOf, groupRecords, joinGroup } from "./groups.js";
-import { type Hold, hold, needsDecision, noteIntervention, repetitionHold, restoreHolds } from "./holds.js";
+import { type Hold, hold, isBudgetHold, needsDecision, restoreHolds } from "./holds.js";
 import { joinLimits, unknownLimit } from "./limits.js";
 import { matches } from "./patterns.js";
-import { undosAllowRetry } from "./rollback.js";
 import { freed } from "./schedules.js";
 import { joinSequence, leaveSequence } from "./sequences.js";
 import type { Handlers } from "./state.js";
 import { idempotencyLock, type Job, priorityOf, type State } from "./state.js";
-import { findStep, keepsUndoneWork, needsFromStep, rewindSteps } from "./steps.js";
-import { abandonsUndo, replacesOvertakenChild } from "./unfinished-undos.js";
 import { ended, revived } from "./workflows.js";
 
 export const operatorCommands: Handlers = {
@@ -38,8 +33,7 @@ type PlainVerb = Exclude<JobVerb, "approve" | "reject">;
 
 /** Says despite which holds a command treats a held job like a scheduled one. */
 const despite: Partial<Record<PlainVerb, (one: Hold) => boolean>> = {
-  retry: ({ kind }) => kind === "question",
-  cancel: (one) => allowsCancel(one),
+  cancel: (one) => one.kind === "failed_sequence" || isBudgetHold(one),
   hold: (one) => !needsDecision(one),
 };
 
@@ -61,15 +55,10 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
       reason: "NOT_FOUND",
       message: refusalText(command.verb, command.jobId, undefined),
     };
-  const { verb, fromStep, fromStart, ifState = [] } = command;
+  const { verb, ifState = [] } = command;
   if (verb === "retry" && (ifState.length > 0 || job.state === "active") && !ifState.includes(job.state))
     return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
-  if ((fromStep || fromStart || (verb === "retry" && command.force)) && !ended(job))
-    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
-  if (verb === "retry" && job.cancellation && !ended(job) && job.state !== "retrying")
-    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
-  const onlyAsks = verb === "cancel" && !command.force && job.steps.length > 0;
-  const isFree = job.state === "held" && (onlyAsks || job.holds.every((one) => despite[verb]?.(one)));
+  const isFree = job.state === "held" && job.holds.every((one) => despite[verb]?.(one));
   if (!from[verb].includes(isFree ? "scheduled" : job.state)) {
     return {
       kind: "refused",
@@ -78,36 +67,20 @@ function jobVerb(state: State, command: CommandOf<PlainVerb>): Outcome {
       message: refusalText(command.verb, command.jobId, job.state),
     };
   }
-  if (!ended(job) || verb === "delete") return { kind: "done", status: steps[verb](state, job, command.force) };
-  if (!mayRetryAlone(state, job, command))
-    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
+  if (!ended(job) || verb === "delete") return { kind: "done", status: steps[verb](state, job) };
   return retryFinishedJob(state, job, command);
 }
 
-export function retryFinishedJob(state: State, job: Job, command: CommandOf<PlainVerb>, rollsBack = false): Outcome {
+function retryFinishedJob(state: State, job: Job, command: CommandOf<PlainVerb>): Outcome {
   const holders = [job.lock, idempotencyLock(job.queue, job.idempotencyKey)].map((lock) => state.holder(lock));
   if (holders.some((holder) => holder && holder !== job.id))
     return { kind: "refused", code: "already_exists", reason: "ALREADY_EXISTS", message: undefined };
   const unknown = unknownLimit(state, job);
   if (unknown) return unknown;
-  if (command.fromStep && !findStep(job, command.fromStep))
-    return { kind: "refused", code: "not_found", reason: "NOT_FOUND" };
-  const isUnsafe =
-    command.fromStep || command.fromStart
-      ? abandonsUndo(job, command) || replacesOvertakenChild(job, command) || keepsUndoneWork(job, command)
-      : needsFromStep(job);
-  if ((isUnsafe && !command.keepSteps && !command.force) || !undosAllowRetry(job, command))
-    return { kind: "refused", code: "failed_precondition", reason: "WRONG_STATE" };
   if (retryWouldDeadlock(state, job)) return deadlock;
   joinLimits(state, job);
   joinFamily(state, job, job.endedMs);
-  const before = { state: job.state, steps: job.steps };
-  const risks = rewindSteps(state, job, { ...command, rollsBack });
-  const repetition = repetitionHold(state, job, before, risks);
-  if (repetition) state.endings.push(() => hold(state, job, repetition));
-  const status = steps[command.verb](state, job);
-  reattachChild(state, job);
-  return { kind: "done", status };
+  return { kind: "done", status: steps[command.verb](state, job) };
 }
 
 /** Returns the error message that clients of Corvo 0.3 expect, if there is one. */
@@ -118,17 +91,14 @@ function refusalText(verb: JobVerb, jobId: string, state: JobState | undefined):
   return `job "${jobId}" cannot be ${verb === "retry" ? "retried" : "cancelled"} from state "${state}"`;
 }
 
-const steps: Record<PlainVerb, (state: State, job: Job, force?: boolean) => string> = {
+const steps: Record<PlainVerb, (state: State, job: Job) => string> = {
   /** A finished job restarts at attempt 0. A waiting or stuck one only runs earlier. */
   retry(state, job) {
     if (ended(job)) {
       job.attempt = job.attemptsBefore = 0;
       runAgain(state, job);
     } else {
-      noteInterruption(job);
       job.leaseLost ||= job.state === "active";
-      job.suspension = undefined;
-      job.holds = [];
       if (job.expireMs !== undefined && !job.expiryOver) job.expireMs = state.nowMs + job.expireAfterMs!;
       state.makePending(job);
     }
@@ -141,13 +111,12 @@ const steps: Record<PlainVerb, (state: State, job: Job, force?: boolean) => stri
     return "requeued";
   },
   /** The name of the worker is kept, because it may still be running the job. */
-  cancel(state, job, force) {
+  cancel(state, job) {
     const wasActive = job.state === "active";
-    requestCancellation(state, job, { force });
-    return wasActive || !ended(job) ? "cancelling" : "cancelled";
+    cancelJob(state, job);
+    return wasActive ? "cancelling" : "cancelled";
   },
   hold(state, job) {
-    noteInterruption(job);
     job.leaseLost ||= job.state === "active";
     hold(state, job, { kind: "operator", reason: "" });
     return "held";
@@ -158,9 +127,9 @@ const steps: Record<PlainVerb, (state: State, job: Job, force?: boolean) => stri
   },
 };
 
-export function cancelJob(state: State, job: Job): void {
+export function cancelJob(state: State, job: Job, reason = ""): void {
+  if (reason) job.releaseReason = reason;
   state.stopReviewing(job);
-  noteInterruption(job);
   job.leaseLost ||= job.state === "active";
   state.leaveLine(job);
   job.state = "cancelled";
@@ -179,9 +148,8 @@ function runAgain(state: State, job: Job): void {
   if (job.lock && state.queues.has(JSON.parse(job.lock)[0] as string)) state.locks.set(job.lock, { jobId: job.id });
   state.takeIdempotencyKey(job);
   job.failedMs = job.completedMs = job.cancelledMs = undefined;
-  job.expiryOver = job.resumes = false;
+  job.expiryOver = false;
   job.expireMs = job.expireAfterMs === undefined ? undefined : state.nowMs + job.expireAfterMs;
-  job.inStartedWorkflow = job.steps.length > 0;
   state.makePending(job);
   restoreHolds(state, job);
 }
@@ -209,7 +177,6 @@ function move(state: State, command: CommandOf<"move">): Outcome {
   const unknown = !ended(job) && unknownLimit(state, { queue: command.queue, flow: job.flow });
   if (unknown) return unknown;
   if (leavesQueue && firstWaiter(state, job, command.queue)) return deadlock;
-  if (ended(job) && job.call && job.queue !== command.queue) noteMoveOfFinished(state, job);
   state.leaveLine(job);
   job.takesMerges = false;
   if (leavesQueue) {
@@ -217,14 +184,12 @@ function move(state: State, command: CommandOf<"move">): Outcome {
     leaveSequence(state, job);
   }
   job.queue = state.queue(command.queue).name;
-  job.reservedMade &&= ++state.made;
   if (leavesQueue && job.uses.length === 0) joinLimits(state, job);
   if (leavesQueue) {
     joinGroup(state, job);
     joinSequence(state, job);
   }
   if (job.state === "pending") state.makePending(job);
-  if (leavesQueue && job.usesSteps) noteIntervention(state, job);
   if (state.budgetHeld.includes(job) || (!ended(job) && job.hasDescendants && state.budgetHeld.length > 0))
     releaseSoon(state);
   return { kind: "done", status: "moved" };
@@ -265,15 +230,14 @@ const queueSteps: Record<QueueVerb, (state: State, name: string) => string> = {
   },
 };
 
-function clearQueue(state: State, { name, includeWorkflows, keepDelayed }: CommandOf<"clearQueue">): Outcome {
-  return { kind: "done", status: "cleared", fields: { kept: clear(state, name, includeWorkflows, keepDelayed) } };
+function clearQueue(state: State, { name, keepDelayed }: CommandOf<"clearQueue">): Outcome {
+  return { kind: "done", status: "cleared", fields: { kept: clear(state, name, keepDelayed) } };
 }
 
-function clear(state: State, name: string, includeWorkflows = false, keepDelayed = false): number {
+function clear(state: State, name: string, keepDelayed = false): number {
   let kept = 0;
   for (const job of state.jobsOf(name, "pending", "scheduled"))
-    if (job.inStartedWorkflow && !includeWorkflows) kept++;
-    else if (keepDelayed && job.state === "scheduled" && job.suspension === undefined) kept++;
+    if (keepDelayed && job.state === "scheduled") kept++;
     else state.remove(job, true);
   return kept;
 }
@@ -297,9 +261,9 @@ function resumeQueues(state: State, { pattern }: CommandOf<"resumeQueues">): Out
   return { kind: "done", status: "", fields: { matched: names.length, stillPaused } };
 }
 
-function clearQueues(state: State, { pattern, includeWorkflows, keepDelayed }: CommandOf<"clearQueues">): Outcome {
+function clearQueues(state: State, { pattern, keepDelayed }: CommandOf<"clearQueues">): Outcome {
   const names = matching(state, pattern);
-  const kept = names.reduce((sum, name) => sum + clear(state, name, includeWorkflows, keepDelayed), 0);
+  const kept = names.reduce((sum, name) => sum + clear(state, name, keepDelayed), 0);
   return { kind: "done", status: "", fields: { matched: names.length, kept } };
 }
 

@@ -11,7 +11,6 @@ export interface BudgetRecord {
   perJobUsd?: number;
   onExceed: string;
   spentUsd: number;
-  reservedUsd: number;
   exceeded: boolean;
 }
 
@@ -23,22 +22,6 @@ export interface IterationRecord {
   holdReason: string;
   result: string;
   costUsd: number;
-}
-
-export type ApiStep = ResponseOf<"writeSteps">["results"][number]["steps"][number];
-type Unpredicted = "error" | "createdVersion" | "startedAtMs" | "attempt" | "actor";
-
-/** The fields of a step that the model predicts. Amounts are in billionths of a dollar. */
-export interface StepRecord extends Omit<ApiStep, Unpredicted | "usage" | "reservedUsd"> {
-  costNanos: number;
-  reservedNanos: number;
-}
-
-/** A job's steps in the order of their creation, and its unread signals. */
-export interface StepsRecord {
-  steps: StepRecord[];
-  generations: Record<string, number>;
-  unreadSignals: { name: string; value: string }[];
 }
 
 export interface JobError {
@@ -98,9 +81,6 @@ export interface JobRecord {
   chainConfig?: object;
   /** The number of dependencies that have not completed, plus 1 if the job waits for its sequence. */
   waits: number;
-  stepCount: number;
-  suspended: boolean;
-  cancelling: boolean;
   fence: number;
 }
 
@@ -204,7 +184,6 @@ export interface BulkTaskRecord {
   affected: number;
   notFound: number;
   wrongState: number;
-  needsFromStep: number;
   refused: number;
   createdMs: number;
   stepMs: number;

@@ -2,11 +2,10 @@
 // intervals itself, and the leader reports those of cron expressions.
 
 import { addJob } from "./add.js";
-import { cancellingHolder, isRepeated } from "./admit.js";
-import { requestCancellation } from "./cancellation.js";
+import { isRepeated } from "./admit.js";
 import type { CommandOf, NewJob, Outcome, ReportedSlots, ScheduleRecord } from "./command.js";
 import { durationMs } from "./duration.js";
-import { isQuestion } from "./holds.js";
+import { cancelJob } from "./operator-verbs.js";
 import type { Handlers, Job, State } from "./state.js";
 import { cannotJoin, ended } from "./workflows.js";
 
@@ -243,9 +242,7 @@ function lookAtBuffered(state: State, schedule: Schedule): void {
 
 /** Reports whether the buffered slot must still wait. */
 function mustWait(state: State, schedule: Schedule): boolean {
-  const { content, last } = schedule;
-  const needsKey = content.overlap === "cancel_previous" && Boolean(content.job.uniqueKey && last?.cancellation);
-  return (content.overlap === "buffer_one" || needsKey) && hasLiveJob(state, schedule);
+  return schedule.content.overlap === "buffer_one" && hasLiveJob(state, schedule);
 }
 
 function fireSchedule(state: State, schedule: Schedule): void {
@@ -284,9 +281,9 @@ function run(state: State, schedule: Schedule, slotMs: number): void {
   const { content, last, bufferedMs } = schedule;
   if (!hasLiveJob(state, schedule) || content.overlap === "allow") return runSlot(state, schedule, slotMs);
   if (content.overlap === "cancel_previous") {
-    if (last!.holds.every(isQuestion) && last!.queue === content.job.queue)
-      requestCancellation(state, last!, { reason: "replaced by the next scheduled run" });
-    if (!mustWait(state, schedule)) return runSlot(state, schedule, slotMs);
+    if (last!.holds.length === 0 && last!.queue === content.job.queue)
+      cancelJob(state, last!, "replaced by the next scheduled run");
+    return runSlot(state, schedule, slotMs);
   }
   if (mustWait(state, schedule) && bufferedMs === undefined) schedule.bufferedMs = slotMs;
   else schedule.skipped++;
@@ -367,5 +364,5 @@ export function scheduleRecord(state: State, schedule: Schedule): ScheduleRecord
 }
 
 function refusalOfJob(state: State, { content: { job } }: Schedule): Outcome | undefined {
-  return isRepeated(state, job) ? undefined : (cancellingHolder(state, job) ?? cannotJoin(state, job));
+  return isRepeated(state, job) ? undefined : cannotJoin(state, job);
 }

@@ -1,8 +1,8 @@
 // Sequences in the model: the jobs of a queue with the same sequence key run one at a time, and a new request can merge
 // into the last job or cancel it.
 
-import { requestCancellation } from "./cancellation.js";
 import type { NewJob } from "./command.js";
+import { cancelJob } from "./operator-verbs.js";
 import type { Job, State } from "./state.js";
 
 type Sequenced = Pick<NewJob, "queue" | "flow" | "payload">;
@@ -84,7 +84,7 @@ export function startInSequence(state: State, job: Job): void {
   if (last && modeOf(job) === "cancel")
     state.endings.push(() => {
       if (!state.sequenced.includes(last) || !state.sequenced.includes(job)) return;
-      requestCancellation(state, last, { reason: `replaced by ${job.id}` });
+      cancelJob(state, last, `replaced by ${job.id}`);
     });
   if (last?.takesMerges && modeOf(job) === "collect") close(state, last);
   joinSequence(state, job);

@@ -52,9 +52,6 @@ export function jobRecord(state: State, job: Job): JobRecord {
     chainStep: job.chainStep,
     chainConfig: chainConfig(job),
     waits: ended(job) ? 0 : waitsFor(job) + Number(job.isBehind ?? false),
-    stepCount: job.steps.length,
-    suspended: job.suspension !== undefined,
-    cancelling: job.cancellation !== undefined && !["completed", "dead", "cancelled"].includes(job.state),
     fence: job.state === "active" ? job.fence : 0,
   };
 }

@@ -3,7 +3,6 @@
 import { leaveFamily, type Totals } from "./ancestors.js";
 import type { Bucket, Budget } from "./budgets.js";
 import type { BulkTask } from "./bulk.js";
-import { type Cancellation, cancelIfWithoutSteps } from "./cancellation.js";
 import type {
   Agent,
   ChainSpec,
@@ -25,7 +24,6 @@ import { addOutput } from "./output.js";
 import { matches, type Pattern } from "./patterns.js";
 import { freed, type Schedule } from "./schedules.js";
 import { leaveSequence } from "./sequences.js";
-import { closeSteps, forfeitReservations, reportToParent, type Signal, type Step } from "./steps.js";
 import {
   type Batch,
   type Chain,
@@ -68,8 +66,6 @@ export interface Job {
   tags: string;
   progress: string;
   checkpoint: string;
-  /** The checkpoint, unless it is still the one that the job was enqueued with. */
-  savedCheckpoint?: string;
   result: string;
   /** The duration of the lease that the fetch asked for. */
   leaseMs: number;
@@ -79,10 +75,6 @@ export interface Job {
   iterationEndsServingMs?: number;
   /** When a scheduled or retrying job is due. The job keeps this time while it is held. */
   dueMs?: number;
-  /** Whether one of the job's steps has had an undo since the job was enqueued or retried. */
-  hadUndo?: boolean;
-  /** The error that has started the job's rollback. A cancellation has none. */
-  rollbackError?: string;
   /** When the job expires unless it is fetched. */
   expireMs?: number;
   /** Whether the job has been fetched, so that it can no longer expire. */
@@ -114,23 +106,13 @@ export interface Job {
   delayed: boolean;
   /** The job's holds in the order of the API. A finished job keeps those that it had. */
   holds: Hold[];
-  /** The IDs of all holds and questions that the job has had, oldest first. */
+  /** The IDs of all holds that the job has had, oldest first. */
   holdIds: string[];
-  /** The approved hold of a reservation that has not been made yet. */
-  approved?: Hold;
-  /** Whether the job has asked for a reservation, and has reported no unreserved cost since. */
-  reservesFirst?: boolean;
   lineage?: Lineage;
   hasDescendants?: boolean;
   /** When the job last finished, and the totals that it had then. */
   endedMs?: number;
   archivedTotals?: Totals;
-  /** Whether it has added a child without a call step. */
-  hasUnrecordedChildren?: boolean;
-  /** Set if a call step has added the job. `dueMs` is when it was first due. */
-  call?: { detached: boolean; dueMs?: number };
-  /** Whether one of its own questions was ever approved. */
-  wasApproved?: boolean;
   /** Whether a person approved the job although a budget held it. That lasts until the end of its next lease. */
   overruled: boolean;
   batchId: string;
@@ -171,37 +153,6 @@ export interface Job {
   takesMerges?: boolean;
   /** The latest time to which merged requests can postpone the job. */
   dueByMs?: number;
-  /** The job's steps, in the order of their creation. */
-  steps: Step[];
-  stepsVersion: number;
-  /** How often each completed function was made to run again, by the name of its step. */
-  generations: Record<string, number>;
-  /** The deadlines of the waits that were cancelled with the job, and have not started again. */
-  keptDeadlines: Map<string, number>;
-  /** The fencing token of the latest lease that the worker ended by reporting an error. */
-  failedFence?: number;
-  /** Whether a person has released the job from a hold, or had approved something for its parent. */
-  isCoveredByApproval?: boolean;
-  /** Whether the job has had a step, or was enqueued by one, since it was added or retried. */
-  inStartedWorkflow?: boolean;
-  /** Whether the job has ever had a step or a signal. */
-  usesSteps?: boolean;
-  /** The unread signals, oldest first. */
-  signals: Signal[];
-  /** The steps that a suspended job waits for, and how many of them must finish. */
-  suspension?: { steps: Step[]; count: number };
-  /** Set once the job has been asked to cancel. A finished job keeps it for its retry. */
-  cancellation?: Cancellation;
-  /** Set while the job is being cancelled by force. */
-  isForced?: boolean;
-  /** Set while a child continues its rollback without its parent. */
-  hasReportedUndos?: boolean;
-  /** A function that follows an earlier version than this may have run without a record. */
-  uncertainBefore?: number;
-  /** Whether the job's next lease continues a suspended attempt, which rate limits neither delay nor count. */
-  resumes?: boolean;
-  /** When the job's reservations last changed, as a number of `State.made`. */
-  reservedMade?: number;
   output: string[];
   /** How many output entries the worker has sent under the latest lease. */
   outputSent: number;
@@ -311,11 +262,6 @@ export class State {
   readonly endings: (Ending | (() => unknown))[] = [];
   /** The unfinished jobs that were deleted with their queue in the current entry. */
   readonly swept: Job[] = [];
-  /** The same jobs by their IDs. Each stays here until it has reported its deletion to its parent. */
-  readonly unreported = new Map<string, Job>();
-  /** The IDs of the deleted jobs. A program has so few jobs that retention forgets all of these together. */
-  readonly tombstones = new Set<string>();
-  lastTombstoneMs = 0;
   readonly policies: CommandOf<"setPolicy">[] = [];
   readonly limits: Limit[] = [];
   /** When a queue with groups was destroyed. The next tick removes their weights. */
@@ -370,10 +316,10 @@ export class State {
   }
 
   /** Returns how many leases a queue's pause, concurrency limit and rate limit allow now. The queue may be empty. */
-  roomIn({ name, paused, maxConcurrency, rateLimit, rateWindowMs, grantsMs }: Queue, job?: Job): number {
+  roomIn({ name, paused, maxConcurrency, rateLimit, rateWindowMs, grantsMs }: Queue): number {
     const byConcurrency = maxConcurrency > 0 ? maxConcurrency - this.jobsOf(name, "active").length : Infinity;
     const recent = grantsMs.filter((at) => at >= this.nowMs - rateWindowMs);
-    const byRate = rateLimit > 0 && !job?.resumes ? rateLimit - recent.length : Infinity;
+    const byRate = rateLimit > 0 ? rateLimit - recent.length : Infinity;
     return paused || this.isPausedByPattern(name) ? 0 : Math.max(0, Math.min(byConcurrency, byRate));
   }
 
@@ -408,8 +354,6 @@ export class State {
   /** Ends the lease and removes the worker. */
   endLease(job: Job): void {
     if (job.leaseEndsServingMs !== undefined) job.overruled = false;
-    forfeitReservations(this, job);
-    if (job.leaseEndsServingMs !== undefined) cancelIfWithoutSteps(this, job);
     job.leaseEndsServingMs = undefined;
     job.workerId = "";
     job.hostname = "";
@@ -421,12 +365,6 @@ export class State {
     const job = held?.followsJob ? this.jobs.get(held.jobId) : undefined;
     if (job && !ended(job)) return job.id;
     return held && this.nowMs < (held.untilMs ?? Infinity) ? held.jobId : undefined;
-  }
-
-  /** Returns the ID of the job of which a request with a unique key is a duplicate. A cancelling job has no duplicates. */
-  blocker(lock: string): string | undefined {
-    const job = this.jobs.get(this.holder(lock) ?? "");
-    return job?.cancellation && !ended(job) ? undefined : this.holder(lock);
   }
 
   takeIdempotencyKey({ id: jobId, queue, idempotencyKey }: Job): void {
@@ -441,14 +379,7 @@ export class State {
 
   /** Deletes a job. With `withQueue`, the effects on other jobs are handled at the end of the entry. */
   remove(job: Job, withQueue = false): void {
-    if (withQueue && !ended(job)) {
-      this.swept.push(job);
-      this.unreported.set(job.id, job);
-    }
-    if (!withQueue || !ended(job)) {
-      this.tombstones.add(job.id);
-      this.lastTombstoneMs = this.nowMs;
-    }
+    if (withQueue && !ended(job)) this.swept.push(job);
     this.leaveLine(job);
     this.stopReviewing(job);
     this.jobs.delete(job.id);
@@ -460,10 +391,8 @@ export class State {
   }
 
   /** Call this when a job has finished or was deleted. */
-  ended(job: Job, outcome: JobOutcome, { error = "", result = "", sentResult = "", exit = false } = {}): void {
-    job.overruled = job.reservesFirst = false;
-    job.approved = undefined;
-    forfeitReservations(this, job);
+  ended(job: Job, outcome: JobOutcome, { error = "", result = "", exit = false } = {}): void {
+    job.overruled = false;
     if (outcome === "succeeded" && job.uniquePeriodMs > 0 && this.holder(job.lock) === job.id)
       this.locks.set(job.lock, { jobId: job.id, untilMs: this.nowMs + job.uniquePeriodMs });
     else this.release(job);
@@ -477,9 +406,7 @@ export class State {
     this.endings.push({ job, outcome, next, last: batch && isDone(batch) ? batch : undefined });
     leaveSequence(this, job);
     addOutput(job, "end", job.state);
-    reportToParent(this, job, outcome, sentResult, error);
     leaveFamily(this, job);
-    closeSteps(this, job);
   }
 
   die(job: Job, error: string): void {

@@ -2,15 +2,12 @@
 
 import { budgetDue, foldBuckets, nextFoldMs, releaseDue } from "./budgets.js";
 import { bulkTaskDueMs, forgetBulkTask } from "./bulk.js";
-import { noteInterruption } from "./cancellation.js";
 import type { Outcome } from "./command.js";
 import { failAttempt } from "./end-attempt.js";
 import { timeoutOf } from "./grant.js";
 import { groupOf } from "./groups.js";
 import { scheduleDue, scheduleDueMs } from "./schedules.js";
 import type { Job, State } from "./state.js";
-import { finishStep, isOpen } from "./steps.js";
-import { finalError } from "./unfinished-undos.js";
 import { ended } from "./workflows.js";
 
 /**
@@ -26,7 +23,7 @@ export function tick(state: State): void {
     if (!next) return tickOthers(state);
     const { job, kind } = next;
     if (kind === "expiry") {
-      const error = finalError(job, "job expired");
+      const error = "job expired";
       state.noteFailure(job, error, "");
       state.die(job, error);
     } else if (kind === "lease") endLease(state, job);
@@ -36,10 +33,9 @@ export function tick(state: State): void {
 
 /** Fails the jobs that still wait for a dependency that was deleted or purged, unless they are held. */
 export function failDependents(state: State, { dependency: jobId = "" }: { dependency?: string }): Outcome {
-  const cause = `The job depends on job ${jobId}, which was deleted or purged. Enqueue the job again without that dependency.`;
+  const error = `The job depends on job ${jobId}, which was deleted or purged. Enqueue the job again without that dependency.`;
   for (const job of [...state.jobs.values()]) {
     if (ended(job) || job.state === "held" || !job.dependsOn.includes(jobId) || job.met.has(jobId)) continue;
-    const error = finalError(job, cause);
     state.noteFailure(job, error, "");
     state.die(job, error);
   }
@@ -48,7 +44,6 @@ export function failDependents(state: State, { dependency: jobId = "" }: { depen
 
 /** Fails an attempt because its lease has expired or it has timed out. */
 function endLease(state: State, job: Job): void {
-  noteInterruption(job);
   job.leaseLost = true;
   if (job.leaseEndsServingMs! >= (job.iterationEndsServingMs ?? Infinity)) {
     failAttempt(state, job, timeoutOf(job).error, "");
@@ -65,7 +60,7 @@ function promote(state: State, job: Job): void {
 }
 
 /**
- * Fires the timers of budgets, schedules, bulk tasks and waits. If two are due at the same time, the older object goes first.
+ * Fires the timers of budgets, schedules and bulk tasks. If two are due at the same time, the older object goes first.
  */
 function tickOthers(state: State): void {
   foldBuckets(state);
@@ -102,13 +97,6 @@ function moments(state: State): Moment[] {
       made: task.made,
       come: () => forgetBulkTask(state, task),
     })),
-    ...[...state.jobs.values()].flatMap((job) =>
-      job.steps.filter(isOpen).map((step) => ({
-        atMs: step.deadlineMs ?? Infinity,
-        made: step.made,
-        come: () => finishStep(state, job, step, { trigger: "timeout" }),
-      })),
-    ),
     { atMs: state.releaseMs ?? Infinity, made: state.releaseMade, come: () => releaseDue(state) },
   ];
 }

@@ -3,8 +3,7 @@
 import { addItem, addJob } from "./add.js";
 import { refusalOf, refusalOfAll } from "./admit.js";
 import { replayed } from "./agent.js";
-import { charge, enforcePerJobBudget, fetchRefusal, isReport, perJobVerdict } from "./budgets.js";
-import { awaitUndoingChildren, failsAsCancelled, noteInterruption } from "./cancellation.js";
+import { charge, enforcePerJobBudget, fetchRefusal, isReport } from "./budgets.js";
 import type { CommandOf, EnqueueStatus, NewJob, Outcome } from "./command.js";
 import { accepted, acknowledge, endAsCancelled, failAttempt } from "./end-attempt.js";
 import { grant, withStartNow, workerKey } from "./grant.js";
@@ -13,9 +12,7 @@ import { addChild, hasBadTags, setLineage, withInheritance } from "./inheritance
 import { claimStatus, leaseMsDefault, leaseRefusal, leaseStatus } from "./lease.js";
 import { applyReports, strayReport } from "./limits.js";
 import { addOutput, appendOutput } from "./output.js";
-import { rollBackCancelled, rollbackAckRefusal, rollbackOf } from "./rollback.js";
 import type { Handlers, State } from "./state.js";
-import { failSingleAttempts } from "./steps.js";
 import { completeWhenDone, ended, follow, openBatch } from "./workflows.js";
 
 export const workerCommands: Handlers = {
@@ -139,15 +136,7 @@ function fail(state: State, command: CommandOf<"fail">): Outcome {
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
-  job.failedFence = job.fence;
-  const ofChildren = command.final ? awaitUndoingChildren(state, job) : undefined;
-  if (ofChildren === "suspended") return { kind: "failed", status: "scheduled", attemptsRemaining: 0 };
-  if (command.final && !ofChildren && failsAsCancelled(job)) {
-    if (rollBackCancelled(state, job)) return { kind: "failed", status: "scheduled", attemptsRemaining: 0 };
-    endAsCancelled(state, job);
-    return { kind: "failed", status: "cancelled", attemptsRemaining: 0 };
-  }
-  const remaining = failAttempt(state, job, ofChildren?.error ?? command.error, command.backtrace, command);
+  const remaining = failAttempt(state, job, command.error, command.backtrace, command);
   return remaining === 0
     ? { kind: "failed", status: job.state as "dead" | "held", attemptsRemaining: 0 }
     : { kind: "failed", status: "retrying", nextAttemptMs: job.dueMs, attemptsRemaining: remaining };
@@ -171,10 +160,7 @@ function commit(state: State, command: CommandOf<"commit">): Outcome {
   if (command.jobs.some((one) => hasBadTags(job, one)))
     return { kind: "refused", code: "invalid_argument", reason: "INVALID_VALUE" };
   const children = command.jobs.map((one) => withInheritance(job, one));
-  const refusal =
-    refusalOfAll(state, children) ??
-    (command.keep ? undefined : rollbackAckRefusal(job)) ??
-    strayReport(job, command.limits);
+  const refusal = refusalOfAll(state, children) ?? strayReport(job, command.limits);
   if (refusal) return refusal;
   applyReports(state, job, command.limits);
   const added = command.jobs.map((one) => addChild(state, job, one));
@@ -189,13 +175,11 @@ function commit(state: State, command: CommandOf<"commit">): Outcome {
       state,
       { jobId: job.id, fence: command.fence, result: command.result, checkpoint: command.checkpoint },
       command.keepAbsentResult ?? false,
-      undefined,
-      false,
     );
     return { ...response, state: "completed" };
   }
   job.leaseEndsServingMs = Math.min(state.servingMs + job.leaseMs, job.iterationEndsServingMs ?? Infinity);
-  if (command.checkpoint) job.checkpoint = job.savedCheckpoint = command.checkpoint;
+  if (command.checkpoint) job.checkpoint = command.checkpoint;
   const worker = state.workers.get(workerKey(job.workerId, job.queue));
   if (worker) worker.lastHeartbeatMs = state.nowMs;
   return { ...response, state: "active" };
@@ -221,17 +205,11 @@ function release(state: State, command: CommandOf<"release">): Outcome {
   const stray = strayReport(job, command.limits);
   if (stray) return stray;
   applyReports(state, job, command.limits);
-  if (command.checkpoint) job.checkpoint = job.savedCheckpoint = command.checkpoint;
+  if (command.checkpoint) job.checkpoint = command.checkpoint;
   job.releaseReason = command.reason ?? "";
   if (command.cancel) {
-    if (rollbackOf(job)) failAttempt(state, job, "An undo has asked to cancel its job.", "", { final: true });
-    if (rollbackOf(job) || rollBackCancelled(state, job)) return { kind: "released", status: "released" };
     endAsCancelled(state, job);
     return { kind: "released", status: "cancelled" };
-  }
-  if (!command.unstarted && !command.betweenSteps) {
-    failSingleAttempts(state, job);
-    if (!command.delayMs) noteInterruption(job);
   }
   if (!command.unstarted) job.releases++;
   if (!command.countAttempt) job.attempt--;
@@ -263,13 +241,12 @@ function heartbeat(state: State, command: CommandOf<"heartbeat">): Outcome {
     );
     if (update.progress && update.progress !== job.progress) addOutput(job, "progress", update.progress);
     if (update.progress) job.progress = update.progress;
-    if (update.checkpoint) job.checkpoint = job.savedCheckpoint = update.checkpoint;
+    if (update.checkpoint) job.checkpoint = update.checkpoint;
     const worker = state.workers.get(workerKey(job.workerId, job.queue));
     if (worker && !workerSeen) worker.lastHeartbeatMs = state.nowMs;
     workerSeen = true;
     if (!isReport(update.usage)) continue;
     charge(state, job, update.usage, false);
-    if (perJobVerdict(state, job) === "hold") noteInterruption(job);
     responses[jobId].budgetExceeded = enforcePerJobBudget(state, job);
   }
   return { kind: "extended", jobs: responses };

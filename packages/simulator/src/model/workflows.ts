@@ -147,7 +147,6 @@ export function followSwept(state: State): void {
   if (state.swept.length === 0) return;
   for (const job of state.swept.splice(0).sort((a, b) => a.seq - b.seq)) {
     state.ended(job, "deleted");
-    state.unreported.delete(job.id);
   }
   for (const ending of state.endings.splice(0)) (typeof ending === "function" ? ending : ending.next?.add)?.();
   for (const batch of state.batches.values()) completeWhenDone(state, batch);
@@ -339,7 +338,6 @@ export function forget(state: State, endedBeforeMs: number): void {
     if (over(outcomes, completedMs)) state.batches.delete(id);
   for (const [id, { outcomes, endedMs }] of state.families) if (over(outcomes, endedMs)) state.families.delete(id);
   forgetTotals(state, endedBeforeMs);
-  if (state.lastTombstoneMs < endedBeforeMs) state.tombstones.clear();
   state.chains = state.chains.filter(({ endedMs }) => (endedMs ?? Infinity) >= endedBeforeMs);
 }
 

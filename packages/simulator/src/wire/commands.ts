@@ -5,7 +5,6 @@ import type { DescMessage } from "@bufbuild/protobuf";
 import { commandTable } from "@corvo/gen/corvo/commands.js";
 import { BulkChunkCommandSchema, BulkStartCommandSchema } from "@corvo/gen/corvo/internal/v1/bulk_pb.js";
 import {
-  ContinueCallCommandSchema,
   FailDependentsCommandSchema,
   FinishedJobCommandSchema,
   LeadershipCommandSchema,
@@ -44,7 +43,6 @@ export function methodOf(verb: Verb) {
 const internalSchemas: Partial<Record<Verb, DescMessage>> = {
   bulk: BulkChunkCommandSchema,
   bulkStart: BulkStartCommandSchema,
-  continueCall: ContinueCallCommandSchema,
   failDependents: FailDependentsCommandSchema,
   leadership: LeadershipCommandSchema,
   scheduleSlots: ScheduleSlotsCommandSchema,

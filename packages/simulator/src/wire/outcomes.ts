@@ -26,7 +26,7 @@ export function decodeOutcome(verb: Verb, bytes: Uint8Array): Outcome {
   return { kind: "done", status: status as string, ...(Object.keys(fields).length > 0 && { fields }) };
 }
 
-const bulkOutcomes = ["done", "not_found", "wrong_state", "refused", "again", "needs_from_step"] as const;
+const bulkOutcomes = ["done", "not_found", "wrong_state", "refused", "again"] as const;
 
 const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
   enqueue: enqueued,
@@ -68,13 +68,7 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
     statuses: outcomes as EnqueueStatus[],
     logIndex,
   }),
-  writeSteps: ({ results }) => ({
-    kind: "stepsWritten",
-    results: results.map(({ error, state, attemptsLeft, retryAfterMs }) => {
-      if (error) return { error: error.reason };
-      return state === "active" ? { state, attemptsLeft, mustWait: retryAfterMs > 0 || undefined } : { state };
-    }),
-  }),
+  writeSteps: ({ results }) => ({ kind: "stepsWritten", results }),
   appendOutput: ({ results }) => ({ kind: "outputAppended", errors: results.map(({ error }) => error?.reason ?? "") }),
   release: ({ status }) => ({ kind: "released", status }),
   heartbeat: ({ jobs }) => {
@@ -101,7 +95,6 @@ const converters: { [V in Verb]?: (response: ResponseOf<V>) => Outcome } = {
       "perJobUsd",
       "onExceed",
       "spentUsd",
-      "reservedUsd",
       "exceeded",
     ] as const;
     return { kind: "budget", budget: pick(budget, ...fields) };
