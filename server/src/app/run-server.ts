@@ -93,6 +93,8 @@ export interface RunOptions {
   stopping?: () => void;
   /** Freezes the server's clock for tests. Time then advances only through the `DevService.AdvanceClock` RPC. */
   virtualClock?: boolean;
+  /** Makes workers replay a workflow after each of its steps. See `ServerOptions.forceReplay`. */
+  forceReplay?: boolean;
   /**
    * Starts the clock for job timestamps this many milliseconds in the past, so that `corvo dev` can create jobs with a
    * history. The `ready` callback receives that clock, and must call its `catchUp` method to return to the present.
@@ -104,7 +106,7 @@ export interface RunOptions {
 /** Implements `corvo server`, which runs until it receives a signal to stop. Resolves with the process's exit code. */
 export async function runServer(
   given: GivenFlags,
-  { ready, stopping, virtualClock, rewindMs }: RunOptions = {},
+  { ready, stopping, virtualClock, forceReplay, rewindMs }: RunOptions = {},
 ): Promise<number> {
   let options: ServerOptions;
   try {
@@ -116,6 +118,7 @@ export async function runServer(
     return 2;
   }
   if (virtualClock) options = withVirtualClock(options);
+  if (forceReplay) options = { ...options, forceReplay };
   const past = rewindMs && !virtualClock && options.shards <= 1 ? new RewoundClock(options.clock, rewindMs) : undefined;
   if (past) options = { ...options, logClock: past };
   const log = openLog(options.logLevel, options.logFormat);

@@ -122,6 +122,11 @@ export interface ServerOptions {
    */
   virtualClock?: VirtualClock;
   /**
+   * Stops a workflow's handler whenever one of its steps has got an outcome, so that it has to replay its history. This
+   * exposes side effects outside of steps. `corvo dev --force-replay` sets it.
+   */
+  forceReplay?: boolean;
+  /**
    * Replaces the clock that gives Raft log entries their timestamps. `corvo dev --seed` uses it to run sample jobs in
    * the past.
    */

@@ -11,7 +11,7 @@ import { readFlags } from "./server.js";
 /** A server for experiments: only reachable from this machine, and its data is deleted afterwards. */
 export const dev: CommandSpec = {
   name: "dev",
-  usage: "[--seed] [--virtual-clock]",
+  usage: "[--seed] [--virtual-clock] [--force-replay]",
   summary: "start a temporary server for development",
   offline: true,
   raw: true,
@@ -19,7 +19,7 @@ export const dev: CommandSpec = {
     "corvo dev",
     "corvo dev --seed",
     "corvo dev --bind 127.0.0.1:9090 --data-dir kept",
-    "corvo dev --virtual-clock --bind 127.0.0.1:0 -o json",
+    "corvo dev --virtual-clock --force-replay --bind 127.0.0.1:0 -o json",
   ],
   async run(session, args) {
     const { serverFlags, runServer } = await session.io.load.server();
@@ -73,6 +73,7 @@ export const dev: CommandSpec = {
         rewindMs: own.seed ? historyMs : undefined,
         stopping: () => over.abort(),
         virtualClock: own.virtualClock,
+        forceReplay: own.forceReplay,
       });
     } finally {
       over.abort();
@@ -84,17 +85,19 @@ export const dev: CommandSpec = {
 interface OwnFlags {
   seed: boolean;
   virtualClock: boolean;
+  forceReplay: boolean;
   json: boolean;
   /** The remaining arguments, which are passed to the server. */
   others: string[];
 }
 
 function ownFlags(args: readonly string[], output: Output): OwnFlags {
-  const own: OwnFlags = { seed: false, virtualClock: false, json: output === "json", others: [] };
+  const own: OwnFlags = { seed: false, virtualClock: false, forceReplay: false, json: output === "json", others: [] };
   for (let i = 0; i < args.length; i++) {
     const format = /^(?:-o|--output)(?:=(.*))?$/.exec(args[i]);
     if (args[i] === "--seed") own.seed = true;
     else if (args[i] === "--virtual-clock") own.virtualClock = true;
+    else if (args[i] === "--force-replay") own.forceReplay = true;
     else if (!format) own.others.push(args[i]);
     else {
       const wanted = format[1] ?? args[++i];
@@ -110,11 +113,12 @@ function printHelp(session: Session): void {
   const lines = [
     "Start a temporary server for development.",
     "The server listens on 127.0.0.1:8080. Its data is deleted when it stops, unless you pass --data-dir.\nIt logs only errors, unless you pass --log-level. It rejects JSON requests with unknown fields or\nvalues, unless you pass --strict-requests=false. All flags of corvo server work here too.",
-    "Usage: corvo dev [--seed] [--virtual-clock] [-o json] [server flags]",
+    "Usage: corvo dev [--seed] [--virtual-clock] [--force-replay] [-o json] [server flags]",
     [
       "Flags:",
       "--seed             add sample jobs in every state, and run simulated workers",
       "--virtual-clock    for tests: freeze time until you advance it with POST /api/v1/dev/clock",
+      "--force-replay     for tests: replay a workflow after every step, to expose side effects outside of steps",
       '-o json            print one line when the server is ready: {"url":"http://127.0.0.1:8080"}',
     ].join("\n"),
     `Examples:\n${dev.examples.map((line) => `  ${line}`).join("\n")}`,
