@@ -162,11 +162,11 @@ export class ProcessDriver implements Driver {
     });
   }
 
-  /** Takes all events that fit and have arrived, and returns their number. */
-  takeAll(wanted: Record<string, unknown>): number {
+  /** Takes all events that fit and have arrived, in order. */
+  takeAll(wanted: Record<string, unknown>): DriverEvent[] {
     const all = this.events.splice(0);
     this.events.push(...all.filter((event) => difference(event, wanted) !== undefined));
-    return all.length - this.events.length;
+    return all.filter((event) => difference(event, wanted) === undefined);
   }
 
   forget(): void {

@@ -13,6 +13,7 @@ import { adminKey } from "./dev-servers.js";
 import { type Answer, type Driver, type Failure, ProcessDriver } from "./driver.js";
 import { OtherServer } from "./other-server.js";
 import { OutputPage } from "./output-page.js";
+import { stepVerbs } from "./play-steps.js";
 import type { ProxyOptions } from "./real-proxies.js";
 import { difference, filled, type Scope } from "./values.js";
 
@@ -32,6 +33,7 @@ export function setPatience(seconds: number): void {
 
 /** Verbs of the runner, which no driver knows. */
 const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
+  ...stepVerbs,
   /** Moves the server's clock. Workers are only waited for with `settle: true`. */
   advance: ({ bed, scope }, { ms, value = ms, less = 0, settle = false }) =>
     bed.advance(Number(value) - Number(less), settle === true).then((nowMs) => (scope.nowMs = nowMs)),
@@ -60,7 +62,7 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
     return event;
   },
   /** Takes all events that fit and have arrived so far, and returns their `count`. */
-  taken: async ({ process }, wanted) => ({ count: process.takeAll(wanted) }),
+  taken: async ({ process }, wanted) => ({ count: process.takeAll(wanted).length }),
   /** Waits for this many handlers to start, and counts their jobs by `queues` and by `groups`. */
   async starts({ driver, limitMs }, { value }) {
     const jobs: Made[] = [];
@@ -117,6 +119,22 @@ const own: Record<string, (player: Player, args: Args) => Promise<unknown>> = {
     }),
   /** Waits until the server has noticed the end of all fetches. */
   noFetchWaits: ({ bed }) => until("a fetch still waits", async () => (await bed.metric("corvo_fetch_waiters")) === 0),
+  /**
+   * `{ queue }`, whose handler echoes: waits until the only worker has one fetch waiting, which it has sent on a stream.
+   * Its first fetches may be plain calls, so it gets jobs until one of them has arrived without such a call.
+   */
+  async streamedFetchWaits({ bed, driver, limitMs }, { queue }) {
+    const plainFetches = async () => (await bed.metrics())("corvo_http_requests_total", "/Fetch");
+    const fetchWaits = () => until("no fetch waits", async () => (await bed.metric("corvo_fetch_waiters")) === 1);
+    await until("the worker opens no stream", async () => {
+      await fetchWaits();
+      const before = await plainFetches();
+      const acked = driver.event({ event: "told", type: "acked" }, limitMs);
+      await Promise.all([acked, bed.call("POST", "enqueue", { queue, payload: {} }).then((answer) => answer.text())]);
+      return (await plainFetches()) === before;
+    });
+    await fetchWaits();
+  },
   /** Returns the `value` of the metric `name`, summed over all nodes. */
   metric: async ({ bed }, { name }) => ({ value: await bed.metric(String(name)) }),
   /** Begins to count what the servers receive. */
@@ -280,7 +298,7 @@ export async function play(one: Case, driver: Driver, bed: Bed): Promise<string 
   }
 }
 
-class Player {
+export class Player {
   /** The driver that gets the next step. */
   driver: Driver;
   readonly deployment: Deployment;
@@ -354,7 +372,7 @@ class Player {
     this.begun = this.request("do", args);
   }
 
-  private async request(verb: string, args: Args): Promise<Answer> {
+  async request(verb: string, args: Args): Promise<Answer> {
     if (verb === "answer") return this.begun ?? Promise.reject(new Error("no request has begun"));
     if (verb === "do") {
       // A case that runs with several verbs gives all of them the same arguments, but only `fail` takes an error.
@@ -409,15 +427,20 @@ class Player {
     rmSync(this.blocking, { force: true });
   }
 
+  async stopWorkers(): Promise<void> {
+    for (const worker of this.workers) {
+      await this.usualDriver.request("stop", { worker });
+      await this.usualDriver.event({ event: "stopped", worker }, waitMsMax).catch(() => {});
+    }
+    this.workers.clear();
+  }
+
   /** Stops the workers, declared schedules, clients, proxies and processes of the case. */
   async end(): Promise<void> {
     this.unblock();
     this.otherServer?.close();
     this.page?.close();
-    for (const worker of this.workers) {
-      await this.usualDriver.request("stop", { worker });
-      await this.usualDriver.event({ event: "stopped", worker }, waitMsMax).catch(() => {});
-    }
+    await this.stopWorkers();
     for (const name of this.scheduleSets) await this.bed.emptyScheduleSet(name);
     for (const client of this.clients) if (client !== "main") await this.usualDriver.request("close", { client });
     await this.deployment.close();

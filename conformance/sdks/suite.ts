@@ -137,4 +137,15 @@ function canPlay({ verbs }: Driver, { steps, given, tags }: Case): boolean {
 }
 
 /** A single call neither survives a bad network nor follows a leader. */
-const needsSdk = new Set(["event", "net", "killLeader", "follower", "begin", "route", "proxy", "process", "serveAt"]);
+const needsSdk = new Set([
+  "event",
+  "deploy",
+  "net",
+  "killLeader",
+  "follower",
+  "begin",
+  "route",
+  "proxy",
+  "process",
+  "serveAt",
+]);

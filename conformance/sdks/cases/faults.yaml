@@ -129,23 +129,16 @@
     - job: { id: $job.id }
       gives: { state: pending, attempt: 0 }
 
-# The job that becomes due is the next answer of the server. A worker's first long poll may be a plain call, so another
-# job ends that poll after the stream has had time to open.
+# The job that becomes due is the next answer of the server.
 - name: a worker does not take an answer that comes twice for the next one
   tags: [streams]
   steps:
-    - work: { worker: =w, options: { concurrency: 2 }, handlers: [{ queue: =q }] }
-    - enqueue: { queue: =q, payload: 0, options: { delayMs: 1000 } }
-      as: warm
-    - pause: 300
-    - advance: 1000
-    - event: { event: started, worker: =w }
-      as: zero
-    - finish: { run: $zero.run, outcome: { return: 0 } }
-    - event: { event: told, worker: =w, type: acked, jobId: $warm.id }
+    - noFetchWaits:
+    - work: { worker: =w, options: { concurrency: 2 }, handlers: [{ queue: =q }, { queue: =warm, echo: true }] }
     - enqueue: { queue: =q, payload: 1, options: { delayMs: 1000 } }
       as: first
-    - pause: 100
+    - streamedFetchWaits: { queue: =warm }
+    - taken: { event: started }
     - net: { duplicateAnswer: true }
     - advance: 1000
     - event: { event: started, worker: =w }

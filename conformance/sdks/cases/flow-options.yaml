@@ -1,6 +1,5 @@
 # The time limit of a job, and the ways in which `flow` and the time limit reach the server.
-# Like any lease, the attempt lasts through its last millisecond.
-- name: heartbeats do not extend an attempt beyond its time limit, and its units are free afterwards
+- name: a job that has passed its time limit is asked to stop, and keeps its units until the grace period is over
   steps:
     - limits.put: { name: =slots, queues: [=q], concurrency: 1 }
     - make: { queue: =q, is: active, options: { timeLimitMs: 10000, flow: { limits: { =slots: {} } } } }
@@ -11,35 +10,33 @@
     - &heartbeat
       heartbeat: { jobs: { $job.id: { fence: $job.fence } } }
       gives: { jobs: { $job.id: { status: ok } } }
-    - advance: 8000
+    - advance: 8999
     - *heartbeat
-    - advance: 1000
-    - *heartbeat
+    - advance: 29000
+    - heartbeat: { jobs: { $job.id: { fence: $job.fence } } }
+      gives: { jobs: { $job.id: { status: cancel } } }
     - fetch: { queues: [=q], waitMs: 0 }
       gives: { jobs: [] }
-    - advance: 1
-    - &timedOut
-      job: { id: $job.id }
-      gives: { state: retrying, errors: [{ attempt: 1, error: time limit exceeded }] }
+    - advance: 1010
+    - job: { id: $job.id }
+      gives: { state: retrying, errors: [{ attempt: 1, error: /time limit/ }] }
     - fetch: { queues: [=q] }
       gives: { jobs: [{ payload: next }] }
 
-# The server's clock stands still, so only the SDK's own timer can stop the handler.
-- name: a handler is told to stop at the job's time limit, and its late result does not count
+- name: a handler is told to stop at the job's time limit, and its late result completes the job
   steps:
     - work: { worker: =w, options: { shutdownTimeoutMs: 20000 }, handlers: [{ queue: =q }] }
-    - enqueue: { queue: =q, payload: 1, options: { timeLimitMs: 200 } }
+    - enqueue: { queue: =q, payload: 1, options: { timeLimitMs: 20000 } }
       as: job
     - event: { event: started, worker: =w }
       as: run
-      gives: { job: { timeLimitMs: 200 } }
+      gives: { job: { timeLimitMs: 20000 } }
+    - advance: 20001
     - event: { event: cancelled, worker: =w }
       gives: { reason: TIMEOUT }
     - finish: { run: $run.run, outcome: { return: late } }
-    - stop: { worker: =w }
-    - event: { event: stopped, worker: =w }
-    - advance: 201
-    - *timedOut
+    - finished: { id: $job.id }
+      gives: { state: completed, attempt: 1, result: late }
 
 - name: a call adds to the flow of its definition
   tags: [sdk]

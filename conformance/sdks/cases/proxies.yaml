@@ -112,7 +112,7 @@
     - finished: { id: $each.outcomes.0.id }
       gives: { state: completed }
     - job: { id: $large.id }
-      gives: { state: dead, errors: [{ error: /large|limit/ }] }
+      gives: { state: completed, resultError: /large|limit/ }
       eventually: true
     - queue: { queue: =other }
       gives: { pending: 1 }

@@ -13,17 +13,44 @@
       gives: { state: completed, result: $value }
       eventually: true
 
-- name: a result above 256 KiB ends the job after one attempt, with its size and the limit
+- name: "a job whose result {what} is completed, and the job that depends on it runs"
+  each:
+    - { what: is above 256 KiB, outcome: { return: "$long:300000" }, why: "/300002[^]*262144/" }
+    - { what: has no JSON form, outcome: { returnEdge: opaque }, why: $any }
+    - { what: is NaN, outcome: { returnEdge: nan }, why: $any }
   steps:
     - work: { worker: =w, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1 }
       as: job
     - event: { event: started, worker: =w }
       as: run
-    - finish: { run: $run.run, outcome: { return: $long:300000 } }
-    - job: { id: $job.id }
-      gives: { state: dead, attempt: 1, errors: [{ error: "/result has 300002 bytes, and the limit is 262144/" }] }
-      eventually: true
+    - enqueue: { queue: =next, payload: 2, options: { dependsOn: [$job.id] } }
+    - finish: { run: $run.run, outcome: $outcome }
+    - finished: { id: $job.id }
+      gives: { state: completed, attempt: 1, errors: [], result: null, resultError: $why }
+    - fetch: { queues: [=next] }
+      gives: { jobs: [{ payload: 2 }] }
+
+- name: call fails when the result could not be stored
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - begin: { verb: call, queue: =q, payload: 1, timeoutMs: 60000 }
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { returnEdge: opaque } }
+    - answer:
+      fails: JOB_FAILED|INVALID_JSON
+
+- name: a handler that returns a function has failed, because that work has not run
+  steps:
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - finish: { run: $run.run, outcome: { returnEdge: function } }
+    - finished: { id: $job.id }
+      gives: { state: dead }
 
 - name: what a handler throws fails the attempt with its text
   steps:
@@ -234,7 +261,10 @@
       eventually: true
     - finish: { run: $run.run, outcome: { return: too late } }
 
-- name: a handler with a time limit fails after it
+- name: "a handler that {does} after its timeout leaves its job {state}"
+  each:
+    - { does: returns, outcome: { return: late }, state: completed }
+    - { does: throws, outcome: { throw: aborted }, state: dead }
   steps:
     - work: { worker: =w, handlers: [{ queue: =q, handlerTimeoutMs: 100 }] }
     - enqueue: { queue: =q, payload: 1, options: { maxAttempts: 1 } }
@@ -243,8 +273,56 @@
       as: run
     - event: { event: cancelled, run: $run.run, reason: TIMEOUT }
     - job: { id: $job.id }
-      gives: { state: dead }
-      eventually: true
+      gives: { state: active }
+    - finish: { run: $run.run, outcome: $outcome }
+    - finished: { id: $job.id }
+      gives: { state: $state, attempt: 1 }
+
+# The worker has a free slot, so only the lease keeps the next handler from starting.
+- name: "after {what}, the next handler starts when the first has ended"
+  each:
+    - { what: a time limit, verb: job, ms: 20001, reason: TIMEOUT, outcome: { throw: aborted }, next: 1 }
+    - { what: a retry, verb: retry, ms: 0, reason: LEASE_LOST, outcome: { return: late }, next: 1 }
+    - { what: a cancellation, verb: cancel, ms: 0, reason: LEASE_LOST, outcome: { return: late }, next: 2 }
+    - { what: a deletion, verb: delete, ms: 0, reason: LEASE_LOST, outcome: { throw: aborted }, next: 2 }
+  steps:
+    - setConcurrency: { queue: =q, max: 1 }
+    - enqueue: { queue: =q, payload: 1, options: { backoff: none, timeLimitMs: 20000, flow: { sequence: { key: k } } } }
+      as: job
+    - enqueue: { queue: =q, payload: 2, options: { flow: { sequence: { key: k } } } }
+    - work: { worker: =w, handlers: [{ queue: =q }] }
+    - event: { event: started, worker: =w }
+      as: run
+    - advance: $ms
+    - do: { verb: $verb, id: $job.id }
+    - event: { event: cancelled, run: $run.run }
+      gives: { reason: $reason }
+    - advance: 1000
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [] }
+    - taken: { event: started }
+      gives: { count: 0 }
+    - finish: { run: $run.run, outcome: $outcome }
+    - event: { event: started, worker: =w }
+      as: second
+      gives: { job: { payload: $next } }
+    - finish: { run: $second.run, outcome: { return: 1 } }
+
+- name: the server ends the lease of a handler that outlasts its worker's grace period
+  steps:
+    - work: { worker: =w, options: { concurrency: 1, stuckGraceMs: 15000 }, handlers: [{ queue: =q }] }
+    - enqueue: { queue: =q, payload: 1 }
+      as: job
+    - event: { event: started, worker: =w }
+      as: run
+    - retry: { id: $job.id }
+    - event: { event: cancelled, run: $run.run }
+    - advance: 14999
+    - fetch: { queues: [=q], waitMs: 0 }
+      gives: { jobs: [] }
+    - advance: 2
+    - fetch: { queues: [=q] }
+      gives: { jobs: [{ id: $job.id }] }
     - finish: { run: $run.run, outcome: { return: too late } }
 
 - name: an agent's handler goes on, asks and ends
@@ -309,15 +387,24 @@
     - do: { verb: $verb, id: job_18000000000000000000000001 }
       fails: NOT_FOUND
 
-- name: progress that is no object is refused
+- name: progress that cannot be stored is dropped, but such a checkpoint is rejected
   steps:
     - work: { worker: =w, handlers: [{ queue: =q }] }
     - enqueue: { queue: =q, payload: 1 }
+      as: job
     - event: { event: started, worker: =w }
       as: run
+    - progress: { run: $run.run, value: { at: 5 } }
     - progress: { run: $run.run, value: 5 }
-      fails: INVALID_JSON
+    - progress: { run: $run.run, edge: nan }
+    - progress: { run: $run.run, value: { text: $long:2000000 } }
+    - checkpoint: { run: $run.run, edge: nan }
+      fails: INVALID_JSON|INVALID_ARGUMENT
+    - job: { id: $job.id }
+      gives: { state: active, progress: { at: 5 } }
     - finish: { run: $run.run, outcome: { return: 1 } }
+    - finished: { id: $job.id }
+      gives: { state: completed, attempt: 1 }
 
 - name: explain says that the only worker is busy
   steps:

@@ -1,0 +1,104 @@
+# New code meets a job that the old code has started. `steps.yaml` says how to read these cases.
+- name: "a deploy that {does} parks the job, and a retry continues it after a fix"
+  each:
+    - does: renames a step
+      broken: [{ step: charge-card }, &paid { waitFor: paid }, &ship { step: ship }]
+      error: "/HISTORY_CHANGED(?=[^]*charge-card)(?=[^]*charge[^-])/"
+    - { does: removes a step, broken: [*paid, *ship], error: "/HISTORY_CHANGED[^]*charge/" }
+    - does: adds an earlier step
+      broken: [{ step: vat }, &charge { step: charge, undo: { queue: =undo, payload: 1 } }, *paid, *ship]
+      error: "/HISTORY_CHANGED(?=[^]*vat)(?=[^]*charge)/"
+    - { does: discards at the top, broken: [{ discard: { cause: no currency } }], error: /HISTORY_CHANGED/ }
+    - { does: returns early, broken: [*charge, { return: done }], error: "/HISTORY_CHANGED[^]*paid/" }
+    - { does: has a bug at the top, broken: [{ throw: a bug }], error: /a bug/ }
+    - { does: has a bug after the wait, broken: [*charge, *paid, { throw: a bug }], error: /a bug/ }
+    - does: catches the error of a changed history
+      broken: [{ catchAll: [{ step: charge-card }], catch: [{ step: refund }] }]
+      error: /HISTORY_CHANGED/
+  steps:
+    - &deploy { deploy: { =q: [*charge, *paid, *ship] } }
+    - &enqueue { enqueue: { queue: =q, payload: 1, options: { backoff: none } }, as: job }
+    - reaches: waiting
+    - deploy: { =q: $broken }
+    - &pay { signalJob: { id: $job.id, name: paid, value: true } }
+    - { reaches: parked, gives: { error: $error } }
+    - *deploy
+    - retry: { id: $job.id }
+    - reaches: completed
+    - { acted: {}, gives: [charge, ship] }
+
+- name: a step whose name changes in every run acts once, and parks the job
+  steps:
+    - deploy: { =q: [{ step: charge, label: charge, suffix: random }, { sleep: one, ms: 1000 }, { sleep: two, ms: 1000 }] }
+    - *enqueue
+    - reaches: waiting
+    - advance: 1000
+    - { reaches: parked, gives: { error: /HISTORY_CHANGED/ } }
+    - { acted: {}, gives: [charge] }
+
+- name: "changing {what} parks the job with STEP_CHANGED"
+  each:
+    - { what: the kind of a call, old: { sleep: culprit, ms: 0 }, new: { step: culprit } }
+    - { what: a child's payload, old: { start: culprit, queue: =a, payload: 1 }, new: { start: culprit, queue: =a, payload: 2 } }
+    - { what: a child's queue, old: { start: culprit, queue: =a, payload: 1 }, new: { start: culprit, queue: =b, payload: 1 } }
+    - what: a question
+      old: { try: [{ approval: culprit, question: Refund 5?, timeoutMs: 0 }], catch: [] }
+      new: { try: [{ approval: culprit, question: Refund 5000?, timeoutMs: 0 }], catch: [] }
+    - { what: a wait's signals, old: { first: culprit, signals: [a], timeoutMs: 0 }, new: { first: culprit, signals: [a, b], timeoutMs: 0 } }
+    - { what: the items of a map, old: { map: culprit, items: [a, b], program: [] }, new: { map: culprit, items: [b, a], program: [] } }
+    - { what: the payloads of callAll, old: { callAll: culprit, queue: =a, payloads: [] }, new: { callAll: culprit, queue: =a, payloads: [1] } }
+  steps:
+    - deploy: { =q: [$old, *paid] }
+    - *enqueue
+    - recorded: { id: $job.id, name: paid, state: open }
+    - reaches: waiting
+    - deploy: { =q: [$new, *paid, *ship] }
+    - *pay
+    - { reaches: parked, gives: { error: "/STEP_CHANGED[^]*culprit/" } }
+    - { acted: {}, gives: [] }
+
+- name: a job follows changes inside functions, of options, and beyond the point that it has reached
+  steps:
+    - deploy: { =q: [{ step: charge, program: [{ return: old }] }, { sleep: month, ms: 2592000000 }, *ship] }
+    - *enqueue
+    - reaches: waiting
+    - deploy: { =q: [{ step: charge, attempts: 9, program: [{ return: new }] }, { sleep: month, ms: 1 }, { step: pack }] }
+    - advance: 2591999999
+    - { job: { id: $job.id }, gives: { state: waiting } }
+    - advance: 1
+    - { reaches: completed, gives: { attempt: 1, result: [old, null, null] } }
+    - { acted: {}, gives: [charge, pack] }
+
+- name: patched is false where a job has passed, and true beyond that point and for new jobs
+  steps:
+    - deploy: { =q: [*charge, *paid, { waitFor: packed }] }
+    - *enqueue
+    - reaches: waiting
+    - deploy:
+        =q:
+          - { patched: v2, program: [{ step: charge-card }], else: [*charge] }
+          - *paid
+          - { patched: v2, program: [{ step: receipt }] }
+          - { patched: v3, program: [{ step: vat }] }
+          - { waitFor: packed }
+    - *pay
+    - reaches: waiting
+    - &pack { signalJob: { id: $job.id, name: packed, value: true } }
+    - reaches: completed
+    - { acted: {}, gives: [charge, vat] }
+    - *enqueue
+    - *pay
+    - *pack
+    - reaches: completed
+    - { acted: {}, gives: [charge-card, receipt, vat] }
+
+- name: the check of a patch can be deleted while jobs that have recorded it are waiting
+  steps:
+    - deploy: { =q: [{ patched: v2, program: [{ step: vat }] }, *paid] }
+    - *enqueue
+    - reaches: waiting
+    - { steps: { id: $job.id }, gives: { steps: [{ name: v2, kind: patch }, { name: vat }, { name: paid }] } }
+    - deploy: { =q: [{ step: vat }, *paid] }
+    - *pay
+    - { reaches: completed, gives: { attempt: 1 } }
+    - { acted: {}, gives: [vat] }
