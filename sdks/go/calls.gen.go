@@ -458,9 +458,8 @@ type AgentPosition struct {
 	// person approves it. The default, 0, means no limit.
 	MaxCostUSD float64
 
-	// IterationTimeout is how long one iteration may run after it was fetched, for example `90s` or `2m`. An
-	// iteration that takes longer counts as a failed attempt, even if the worker sends heartbeats. By default there
-	// is no time limit.
+	// IterationTimeout is how long one iteration may run after it was fetched, for example `90s` or `2m`. It works
+	// like the job's `time_limit_ms`. By default there is no time limit.
 	IterationTimeout string
 
 	// Iteration is the number of the agent job's current iteration, starting at 1. It is not set for other jobs.
@@ -931,6 +930,9 @@ type JobInfo struct {
 	// ResultError is why the result of this completed job could not be stored, if it has none for that reason.
 	ResultError string
 
+	// Who or what has cancelled the job, if it is cancelled or is rolling back for that reason.
+	CancelCause CancelCause
+
 	// Ending is the state that a workflow will have once its functions, children and undos have ended. It is set
 	// only from the moment that the workflow has begun to end.
 	Ending JobState
@@ -980,6 +982,9 @@ type JobError struct {
 
 	// WorkerVersion is the version of the application that ran the attempt, if its worker reported one.
 	WorkerVersion string
+
+	// Kind is what has caused the failure.
+	Kind FailureKind
 }
 
 func decodeRetryJobResult(message *corvov1.RetryJobResponse) (value RetryJobResult) {
@@ -1227,6 +1232,7 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.IdempotencyKey = message.GetIdempotencyKey()
 	value.CallbackOf = convert.DecodeIfSet(message.GetCallbackOf(), decodeJobBatch)
 	value.ResultError = message.GetResultError()
+	value.CancelCause = CancelCause(convert.EnumWord("CANCEL_CAUSE_", message.GetCancelCause()))
 	value.Ending = JobState(convert.EnumWord("JOB_STATE_", message.GetEnding()))
 	value.UndoCount = int(message.GetUndoCount())
 	value.UndoneCount = int(message.GetUndoneCount())
@@ -1249,6 +1255,7 @@ func decodeJobError(message *corvov1.JobError) (value JobError) {
 	value.WorkerID = message.GetWorkerId()
 	value.StartedAt = convert.TimeOf(message.GetStartedAt())
 	value.WorkerVersion = message.GetWorkerVersion()
+	value.Kind = FailureKind(convert.EnumWord("FAILURE_KIND_", message.GetKind()))
 	return value
 }
 
@@ -1375,6 +1382,40 @@ const (
 
 	// `corvo undelete` has brought the job back, and it may not be safe to run. The hold's reason says why.
 	HoldKindUndeleted HoldKind = "undeleted"
+)
+
+// FailureKind is what has caused a failure. Decide by this kind, because the error's text is for people and can
+// change.
+type FailureKind string
+
+// The values of [FailureKind].
+const (
+	// The worker has reported an error. Only the server can set the other kinds.
+	FailureKindHandler FailureKind = "handler"
+
+	// The worker stopped renewing its lease.
+	FailureKindLeaseExpired FailureKind = "lease_expired"
+
+	// The attempt reached its time limit or iteration timeout. Its handler then failed, or did not stop in time.
+	FailureKindTimeLimit FailureKind = "time_limit"
+
+	// The job expired before a worker fetched it.
+	FailureKindExpired FailureKind = "expired"
+
+	// The job's data on the server's disk is damaged.
+	FailureKindDamaged FailureKind = "damaged"
+
+	// A job that this job depends on no longer exists.
+	FailureKindDependencyMissing FailureKind = "dependency_missing"
+
+	// A reviewer has rejected the job.
+	FailureKindRejected FailureKind = "rejected"
+
+	// The handler has broken a rule of steps, for example by making two calls at once.
+	FailureKindStepMistake FailureKind = "step_mistake"
+
+	// The workflow cannot roll back, because an undo has failed or it has passed a point of no return.
+	FailureKindRollbackBlocked FailureKind = "rollback_blocked"
 )
 
 // Overlap is what a schedule does when a run is due but the job from its previous run has not finished.
@@ -1592,4 +1633,28 @@ const (
 
 	// A workflow was parked, and is waiting for a person.
 	EventTypeParked EventType = "parked"
+)
+
+// Who or what has cancelled a job.
+type CancelCause string
+
+// The values of [CancelCause].
+const (
+	// A client or an operator has asked for it.
+	CancelCauseRequest CancelCause = "request"
+
+	// The job's own handler has cancelled it.
+	CancelCauseHandler CancelCause = "handler"
+
+	// A newer job of its sequence or schedule has replaced it.
+	CancelCauseReplaced CancelCause = "replaced"
+
+	// It has exceeded a per-job budget.
+	CancelCauseBudget CancelCause = "budget"
+
+	// Its parent has ended, or no longer waits for it.
+	CancelCauseParent CancelCause = "parent"
+
+	// It would have waited for its own parent.
+	CancelCauseDeadlock CancelCause = "deadlock"
 )

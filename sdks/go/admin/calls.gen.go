@@ -3894,6 +3894,9 @@ type ErrorGroup struct {
 
 	// Note is the note that an operator has added to the group, if any.
 	Note string
+
+	// Kind is what has caused the errors. Errors of different kinds never share a group.
+	Kind corvo.FailureKind
 }
 
 // ErrorComparison is what distinguishes the jobs of an error group from completed jobs.
@@ -5352,6 +5355,7 @@ func decodeErrorGroup(message *corvov1.ErrorGroup) (value ErrorGroup) {
 	value.Trend = convert.MapList(message.GetTrend(), func(item int32) int { return int(item) })
 	value.State = message.GetState()
 	value.Note = message.GetNote()
+	value.Kind = corvo.FailureKind(convert.EnumWord("FAILURE_KIND_", message.GetKind()))
 	return value
 }
 
@@ -5657,6 +5661,10 @@ const (
 	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons in the
 	// response say what the job is waiting for.
 	WaitCodeCancelling WaitCode = "cancelling"
+
+	// The handler of the job in `job_ids`, which can be this job, has been asked to stop and is still running on
+	// the worker in `workers`. Its lease ends at the time given in `until` at the latest.
+	WaitCodeHandlerStopping WaitCode = "handler_stopping"
 )
 
 // WaitKind is what a suspended job is waiting for at one step.

@@ -102,6 +102,9 @@ const (
 	// The job has been asked to cancel, and its handler has yet to undo its steps. The other reasons in the response say
 	// what the job is waiting for.
 	ExplainReasonCode_EXPLAIN_REASON_CODE_CANCELLING ExplainReasonCode = 27
+	// The handler of the job in `job_ids`, which can be this job, has been asked to stop and is still running on the
+	// worker in `workers`. Its lease ends at the time given in `until` at the latest.
+	ExplainReasonCode_EXPLAIN_REASON_CODE_HANDLER_STOPPING ExplainReasonCode = 40
 )
 
 // Enum value maps for ExplainReasonCode.
@@ -135,6 +138,7 @@ var (
 		25: "EXPLAIN_REASON_CODE_DEADLOCK",
 		26: "EXPLAIN_REASON_CODE_SIGNAL_TAKEN",
 		27: "EXPLAIN_REASON_CODE_CANCELLING",
+		40: "EXPLAIN_REASON_CODE_HANDLER_STOPPING",
 	}
 	ExplainReasonCode_value = map[string]int32{
 		"EXPLAIN_REASON_CODE_UNSPECIFIED":            0,
@@ -165,6 +169,7 @@ var (
 		"EXPLAIN_REASON_CODE_DEADLOCK":               25,
 		"EXPLAIN_REASON_CODE_SIGNAL_TAKEN":           26,
 		"EXPLAIN_REASON_CODE_CANCELLING":             27,
+		"EXPLAIN_REASON_CODE_HANDLER_STOPPING":       40,
 	}
 )
 
@@ -662,7 +667,7 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\x12estimated_start_at\x18\t \x01(\v2\x1a.google.protobuf.TimestampR\x10estimatedStartAt\x123\n" +
 	"\n" +
 	"root_cause\x18\xaa\x01 \x01(\v2\x13.corvo.v1.RootCauseR\trootCause\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\x90\b\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex*\xba\b\n" +
 	"\x11ExplainReasonCode\x12#\n" +
 	"\x1fEXPLAIN_REASON_CODE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19EXPLAIN_REASON_CODE_READY\x10\x01\x12\x1f\n" +
@@ -692,7 +697,8 @@ const file_corvo_v1_explain_proto_rawDesc = "" +
 	"\"EXPLAIN_REASON_CODE_WAITS_FOR_STEP\x10\x18\x12 \n" +
 	"\x1cEXPLAIN_REASON_CODE_DEADLOCK\x10\x19\x12$\n" +
 	" EXPLAIN_REASON_CODE_SIGNAL_TAKEN\x10\x1a\x12\"\n" +
-	"\x1eEXPLAIN_REASON_CODE_CANCELLING\x10\x1b2\x98\x01\n" +
+	"\x1eEXPLAIN_REASON_CODE_CANCELLING\x10\x1b\x12(\n" +
+	"$EXPLAIN_REASON_CODE_HANDLER_STOPPING\x10(2\x98\x01\n" +
 	"\x0eExplainService\x12\x85\x01\n" +
 	"\n" +
 	"ExplainJob\x12\x1b.corvo.v1.ExplainJobRequest\x1a\x1c.corvo.v1.ExplainJobResponse\"<\xa2\xb5\x18\x10\n" +

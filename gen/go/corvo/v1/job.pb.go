@@ -117,6 +117,157 @@ func (JobState) EnumDescriptor() ([]byte, []int) {
 	return file_corvo_v1_job_proto_rawDescGZIP(), []int{0}
 }
 
+// What has caused a failure. Decide by this kind, because the error's text is for people and can change. REST returns
+// kinds in lower case and without the prefix, for example `lease_expired`.
+type FailureKind int32
+
+const (
+	// The default value, which the server never returns.
+	FailureKind_FAILURE_KIND_UNSPECIFIED FailureKind = 0
+	// The worker has reported an error. Only the server can set the other kinds.
+	FailureKind_FAILURE_KIND_HANDLER FailureKind = 1
+	// The worker stopped renewing its lease.
+	FailureKind_FAILURE_KIND_LEASE_EXPIRED FailureKind = 2
+	// The attempt reached its time limit or iteration timeout. Its handler then failed, or did not stop in time.
+	FailureKind_FAILURE_KIND_TIME_LIMIT FailureKind = 3
+	// The job expired before a worker fetched it.
+	FailureKind_FAILURE_KIND_EXPIRED FailureKind = 4
+	// The job's data on the server's disk is damaged.
+	FailureKind_FAILURE_KIND_DAMAGED FailureKind = 5
+	// A job that this job depends on no longer exists.
+	FailureKind_FAILURE_KIND_DEPENDENCY_MISSING FailureKind = 6
+	// A reviewer has rejected the job.
+	FailureKind_FAILURE_KIND_REJECTED FailureKind = 7
+	// The handler has broken a rule of steps, for example by making two calls at once.
+	FailureKind_FAILURE_KIND_STEP_MISTAKE FailureKind = 8
+	// The workflow cannot roll back, because an undo has failed or it has passed a point of no return.
+	FailureKind_FAILURE_KIND_ROLLBACK_BLOCKED FailureKind = 9
+)
+
+// Enum value maps for FailureKind.
+var (
+	FailureKind_name = map[int32]string{
+		0: "FAILURE_KIND_UNSPECIFIED",
+		1: "FAILURE_KIND_HANDLER",
+		2: "FAILURE_KIND_LEASE_EXPIRED",
+		3: "FAILURE_KIND_TIME_LIMIT",
+		4: "FAILURE_KIND_EXPIRED",
+		5: "FAILURE_KIND_DAMAGED",
+		6: "FAILURE_KIND_DEPENDENCY_MISSING",
+		7: "FAILURE_KIND_REJECTED",
+		8: "FAILURE_KIND_STEP_MISTAKE",
+		9: "FAILURE_KIND_ROLLBACK_BLOCKED",
+	}
+	FailureKind_value = map[string]int32{
+		"FAILURE_KIND_UNSPECIFIED":        0,
+		"FAILURE_KIND_HANDLER":            1,
+		"FAILURE_KIND_LEASE_EXPIRED":      2,
+		"FAILURE_KIND_TIME_LIMIT":         3,
+		"FAILURE_KIND_EXPIRED":            4,
+		"FAILURE_KIND_DAMAGED":            5,
+		"FAILURE_KIND_DEPENDENCY_MISSING": 6,
+		"FAILURE_KIND_REJECTED":           7,
+		"FAILURE_KIND_STEP_MISTAKE":       8,
+		"FAILURE_KIND_ROLLBACK_BLOCKED":   9,
+	}
+)
+
+func (x FailureKind) Enum() *FailureKind {
+	p := new(FailureKind)
+	*p = x
+	return p
+}
+
+func (x FailureKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (FailureKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_v1_job_proto_enumTypes[1].Descriptor()
+}
+
+func (FailureKind) Type() protoreflect.EnumType {
+	return &file_corvo_v1_job_proto_enumTypes[1]
+}
+
+func (x FailureKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use FailureKind.Descriptor instead.
+func (FailureKind) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{1}
+}
+
+// Who or what has cancelled a job. REST returns causes in lower case and without the prefix, for example `replaced`.
+type CancelCause int32
+
+const (
+	// The job was not cancelled.
+	CancelCause_CANCEL_CAUSE_UNSPECIFIED CancelCause = 0
+	// A client or an operator has asked for it.
+	CancelCause_CANCEL_CAUSE_REQUEST CancelCause = 1
+	// The job's own handler has cancelled it.
+	CancelCause_CANCEL_CAUSE_HANDLER CancelCause = 2
+	// A newer job of its sequence or schedule has replaced it.
+	CancelCause_CANCEL_CAUSE_REPLACED CancelCause = 3
+	// It has exceeded a per-job budget.
+	CancelCause_CANCEL_CAUSE_BUDGET CancelCause = 4
+	// Its parent has ended, or no longer waits for it.
+	CancelCause_CANCEL_CAUSE_PARENT CancelCause = 5
+	// It would have waited for its own parent.
+	CancelCause_CANCEL_CAUSE_DEADLOCK CancelCause = 6
+)
+
+// Enum value maps for CancelCause.
+var (
+	CancelCause_name = map[int32]string{
+		0: "CANCEL_CAUSE_UNSPECIFIED",
+		1: "CANCEL_CAUSE_REQUEST",
+		2: "CANCEL_CAUSE_HANDLER",
+		3: "CANCEL_CAUSE_REPLACED",
+		4: "CANCEL_CAUSE_BUDGET",
+		5: "CANCEL_CAUSE_PARENT",
+		6: "CANCEL_CAUSE_DEADLOCK",
+	}
+	CancelCause_value = map[string]int32{
+		"CANCEL_CAUSE_UNSPECIFIED": 0,
+		"CANCEL_CAUSE_REQUEST":     1,
+		"CANCEL_CAUSE_HANDLER":     2,
+		"CANCEL_CAUSE_REPLACED":    3,
+		"CANCEL_CAUSE_BUDGET":      4,
+		"CANCEL_CAUSE_PARENT":      5,
+		"CANCEL_CAUSE_DEADLOCK":    6,
+	}
+)
+
+func (x CancelCause) Enum() *CancelCause {
+	p := new(CancelCause)
+	*p = x
+	return p
+}
+
+func (x CancelCause) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CancelCause) Descriptor() protoreflect.EnumDescriptor {
+	return file_corvo_v1_job_proto_enumTypes[2].Descriptor()
+}
+
+func (CancelCause) Type() protoreflect.EnumType {
+	return &file_corvo_v1_job_proto_enumTypes[2]
+}
+
+func (x CancelCause) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CancelCause.Descriptor instead.
+func (CancelCause) EnumDescriptor() ([]byte, []int) {
+	return file_corvo_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
 // The error from one failed attempt.
 type JobError struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -138,6 +289,8 @@ type JobError struct {
 	StartedAt *timestamppb.Timestamp `protobuf:"bytes,101,opt,name=started_at,json=startedAt,proto3" json:"started_at,omitempty"`
 	// The version of the application that ran the attempt, if its worker reported one.
 	WorkerVersion string `protobuf:"bytes,102,opt,name=worker_version,json=workerVersion,proto3" json:"worker_version,omitempty"`
+	// What has caused the failure.
+	Kind          FailureKind `protobuf:"varint,103,opt,name=kind,proto3,enum=corvo.v1.FailureKind" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -233,6 +386,13 @@ func (x *JobError) GetWorkerVersion() string {
 		return x.WorkerVersion
 	}
 	return ""
+}
+
+func (x *JobError) GetKind() FailureKind {
+	if x != nil {
+		return x.Kind
+	}
+	return FailureKind_FAILURE_KIND_UNSPECIFIED
 }
 
 // A job with all its details.
@@ -351,6 +511,8 @@ type Job struct {
 	CallbackOf *JobBatch `protobuf:"bytes,171,opt,name=callback_of,json=callbackOf,proto3" json:"callback_of,omitempty"`
 	// Why the result of this completed job could not be stored, if it has none for that reason.
 	ResultError string `protobuf:"bytes,172,opt,name=result_error,json=resultError,proto3" json:"result_error,omitempty"`
+	// Who or what has cancelled the job, if it is cancelled or is rolling back for that reason.
+	CancelCause CancelCause `protobuf:"varint,173,opt,name=cancel_cause,json=cancelCause,proto3,enum=corvo.v1.CancelCause" json:"cancel_cause,omitempty"`
 	// The state that a workflow will have once its functions, children and undos have ended. It is set only from the
 	// moment that the workflow has begun to end.
 	Ending JobState `protobuf:"varint,164,opt,name=ending,proto3,enum=corvo.v1.JobState" json:"ending,omitempty"`
@@ -776,6 +938,13 @@ func (x *Job) GetResultError() string {
 	return ""
 }
 
+func (x *Job) GetCancelCause() CancelCause {
+	if x != nil {
+		return x.CancelCause
+	}
+	return CancelCause_CANCEL_CAUSE_UNSPECIFIED
+}
+
 func (x *Job) GetEnding() JobState {
 	if x != nil {
 		return x.Ending
@@ -1140,7 +1309,7 @@ type RetryJobRequest struct {
 	ValidateOnly bool `protobuf:"varint,190,opt,name=validate_only,json=validateOnly,proto3" json:"validate_only,omitempty"`
 	// Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
 	// `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
-	// `active`, a running job is taken from its worker, and can start again before its handler has stopped.
+	// `active`, a running job's worker is asked to stop, and the job starts again when that lease has ended.
 	IfState []string `protobuf:"bytes,125,rep,name=if_state,json=ifState,proto3" json:"if_state,omitempty"`
 	// Enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act again. The
 	// old job then points to the new one, and cannot be retried any more. You need the permission `jobs:approve`.
@@ -2447,7 +2616,7 @@ var File_corvo_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xd9\x02\n" +
+	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x84\x03\n" +
 	"\bJobError\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12 \n" +
@@ -2459,7 +2628,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\tworker_id\x18d \x01(\tR\bworkerId\x129\n" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
-	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\"\x94\x14\n" +
+	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\x12)\n" +
+	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\"\xcf\x14\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2529,7 +2699,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x0fidempotency_key\x18\xaa\x01 \x01(\tR\x0eidempotencyKey\x124\n" +
 	"\vcallback_of\x18\xab\x01 \x01(\v2\x12.corvo.v1.JobBatchR\n" +
 	"callbackOf\x12\"\n" +
-	"\fresult_error\x18\xac\x01 \x01(\tR\vresultError\x12+\n" +
+	"\fresult_error\x18\xac\x01 \x01(\tR\vresultError\x129\n" +
+	"\fcancel_cause\x18\xad\x01 \x01(\x0e2\x15.corvo.v1.CancelCauseR\vcancelCause\x12+\n" +
 	"\x06ending\x18\xa4\x01 \x01(\x0e2\x12.corvo.v1.JobStateR\x06ending\x12\x1e\n" +
 	"\n" +
 	"undo_count\x18\xa5\x01 \x01(\rR\tundoCount\x12\"\n" +
@@ -2668,7 +2839,26 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\x11JOB_STATE_WAITING\x10\t\x12\x1a\n" +
 	"\x16JOB_STATE_ROLLING_BACK\x10\n" +
 	"\x12\x14\n" +
-	"\x10JOB_STATE_PARKED\x10\v2\xae\x0e\n" +
+	"\x10JOB_STATE_PARKED\x10\v*\xb8\x02\n" +
+	"\vFailureKind\x12\x1c\n" +
+	"\x18FAILURE_KIND_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14FAILURE_KIND_HANDLER\x10\x01\x12\x1e\n" +
+	"\x1aFAILURE_KIND_LEASE_EXPIRED\x10\x02\x12\x1b\n" +
+	"\x17FAILURE_KIND_TIME_LIMIT\x10\x03\x12\x18\n" +
+	"\x14FAILURE_KIND_EXPIRED\x10\x04\x12\x18\n" +
+	"\x14FAILURE_KIND_DAMAGED\x10\x05\x12#\n" +
+	"\x1fFAILURE_KIND_DEPENDENCY_MISSING\x10\x06\x12\x19\n" +
+	"\x15FAILURE_KIND_REJECTED\x10\a\x12\x1d\n" +
+	"\x19FAILURE_KIND_STEP_MISTAKE\x10\b\x12!\n" +
+	"\x1dFAILURE_KIND_ROLLBACK_BLOCKED\x10\t*\xc7\x01\n" +
+	"\vCancelCause\x12\x1c\n" +
+	"\x18CANCEL_CAUSE_UNSPECIFIED\x10\x00\x12\x18\n" +
+	"\x14CANCEL_CAUSE_REQUEST\x10\x01\x12\x18\n" +
+	"\x14CANCEL_CAUSE_HANDLER\x10\x02\x12\x19\n" +
+	"\x15CANCEL_CAUSE_REPLACED\x10\x03\x12\x17\n" +
+	"\x13CANCEL_CAUSE_BUDGET\x10\x04\x12\x17\n" +
+	"\x13CANCEL_CAUSE_PARENT\x10\x05\x12\x19\n" +
+	"\x15CANCEL_CAUSE_DEADLOCK\x10\x062\xae\x0e\n" +
 	"\n" +
 	"JobService\x12v\n" +
 	"\x06GetJob\x12\x17.corvo.v1.GetJobRequest\x1a\x18.corvo.v1.GetJobResponse\"9\xa2\xb5\x18\x10\n" +
@@ -2713,94 +2903,98 @@ func file_corvo_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_v1_job_proto_rawDescData
 }
 
-var file_corvo_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_corvo_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
 var file_corvo_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_corvo_v1_job_proto_goTypes = []any{
 	(JobState)(0),                     // 0: corvo.v1.JobState
-	(*JobError)(nil),                  // 1: corvo.v1.JobError
-	(*Job)(nil),                       // 2: corvo.v1.Job
-	(*JobDependency)(nil),             // 3: corvo.v1.JobDependency
-	(*GetJobRequest)(nil),             // 4: corvo.v1.GetJobRequest
-	(*GetJobResponse)(nil),            // 5: corvo.v1.GetJobResponse
-	(*BulkGetJobsRequest)(nil),        // 6: corvo.v1.BulkGetJobsRequest
-	(*BulkGetJobsResponse)(nil),       // 7: corvo.v1.BulkGetJobsResponse
-	(*RetryJobRequest)(nil),           // 8: corvo.v1.RetryJobRequest
-	(*RetryJobResponse)(nil),          // 9: corvo.v1.RetryJobResponse
-	(*CancelJobRequest)(nil),          // 10: corvo.v1.CancelJobRequest
-	(*CancelJobResponse)(nil),         // 11: corvo.v1.CancelJobResponse
-	(*HoldJobRequest)(nil),            // 12: corvo.v1.HoldJobRequest
-	(*HoldJobResponse)(nil),           // 13: corvo.v1.HoldJobResponse
-	(*ApproveJobRequest)(nil),         // 14: corvo.v1.ApproveJobRequest
-	(*ApproveJobResponse)(nil),        // 15: corvo.v1.ApproveJobResponse
-	(*RejectJobRequest)(nil),          // 16: corvo.v1.RejectJobRequest
-	(*RejectJobResponse)(nil),         // 17: corvo.v1.RejectJobResponse
-	(*MoveJobRequest)(nil),            // 18: corvo.v1.MoveJobRequest
-	(*MoveJobResponse)(nil),           // 19: corvo.v1.MoveJobResponse
-	(*DeleteJobRequest)(nil),          // 20: corvo.v1.DeleteJobRequest
-	(*DeleteJobResponse)(nil),         // 21: corvo.v1.DeleteJobResponse
-	(*RequeueJobRequest)(nil),         // 22: corvo.v1.RequeueJobRequest
-	(*RequeueJobResponse)(nil),        // 23: corvo.v1.RequeueJobResponse
-	(*ChangeJobPriorityRequest)(nil),  // 24: corvo.v1.ChangeJobPriorityRequest
-	(*ChangeJobPriorityResponse)(nil), // 25: corvo.v1.ChangeJobPriorityResponse
-	(*timestamppb.Timestamp)(nil),     // 26: google.protobuf.Timestamp
-	(*AgentState)(nil),                // 27: corvo.v1.AgentState
-	(*JobArtifact)(nil),               // 28: corvo.v1.JobArtifact
-	(*Flow)(nil),                      // 29: corvo.v1.Flow
-	(*Hold)(nil),                      // 30: corvo.v1.Hold
-	(*JobBatch)(nil),                  // 31: corvo.v1.JobBatch
-	(*Undoing)(nil),                   // 32: corvo.v1.Undoing
+	(FailureKind)(0),                  // 1: corvo.v1.FailureKind
+	(CancelCause)(0),                  // 2: corvo.v1.CancelCause
+	(*JobError)(nil),                  // 3: corvo.v1.JobError
+	(*Job)(nil),                       // 4: corvo.v1.Job
+	(*JobDependency)(nil),             // 5: corvo.v1.JobDependency
+	(*GetJobRequest)(nil),             // 6: corvo.v1.GetJobRequest
+	(*GetJobResponse)(nil),            // 7: corvo.v1.GetJobResponse
+	(*BulkGetJobsRequest)(nil),        // 8: corvo.v1.BulkGetJobsRequest
+	(*BulkGetJobsResponse)(nil),       // 9: corvo.v1.BulkGetJobsResponse
+	(*RetryJobRequest)(nil),           // 10: corvo.v1.RetryJobRequest
+	(*RetryJobResponse)(nil),          // 11: corvo.v1.RetryJobResponse
+	(*CancelJobRequest)(nil),          // 12: corvo.v1.CancelJobRequest
+	(*CancelJobResponse)(nil),         // 13: corvo.v1.CancelJobResponse
+	(*HoldJobRequest)(nil),            // 14: corvo.v1.HoldJobRequest
+	(*HoldJobResponse)(nil),           // 15: corvo.v1.HoldJobResponse
+	(*ApproveJobRequest)(nil),         // 16: corvo.v1.ApproveJobRequest
+	(*ApproveJobResponse)(nil),        // 17: corvo.v1.ApproveJobResponse
+	(*RejectJobRequest)(nil),          // 18: corvo.v1.RejectJobRequest
+	(*RejectJobResponse)(nil),         // 19: corvo.v1.RejectJobResponse
+	(*MoveJobRequest)(nil),            // 20: corvo.v1.MoveJobRequest
+	(*MoveJobResponse)(nil),           // 21: corvo.v1.MoveJobResponse
+	(*DeleteJobRequest)(nil),          // 22: corvo.v1.DeleteJobRequest
+	(*DeleteJobResponse)(nil),         // 23: corvo.v1.DeleteJobResponse
+	(*RequeueJobRequest)(nil),         // 24: corvo.v1.RequeueJobRequest
+	(*RequeueJobResponse)(nil),        // 25: corvo.v1.RequeueJobResponse
+	(*ChangeJobPriorityRequest)(nil),  // 26: corvo.v1.ChangeJobPriorityRequest
+	(*ChangeJobPriorityResponse)(nil), // 27: corvo.v1.ChangeJobPriorityResponse
+	(*timestamppb.Timestamp)(nil),     // 28: google.protobuf.Timestamp
+	(*AgentState)(nil),                // 29: corvo.v1.AgentState
+	(*JobArtifact)(nil),               // 30: corvo.v1.JobArtifact
+	(*Flow)(nil),                      // 31: corvo.v1.Flow
+	(*Hold)(nil),                      // 32: corvo.v1.Hold
+	(*JobBatch)(nil),                  // 33: corvo.v1.JobBatch
+	(*Undoing)(nil),                   // 34: corvo.v1.Undoing
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
-	26, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
-	26, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
-	0,  // 2: corvo.v1.Job.state:type_name -> corvo.v1.JobState
-	26, // 3: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
-	26, // 4: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
-	26, // 5: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
-	26, // 6: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
-	26, // 7: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
-	26, // 8: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
-	26, // 9: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
-	1,  // 10: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
-	27, // 11: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
-	26, // 12: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
-	3,  // 13: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
-	26, // 14: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
-	28, // 15: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
-	29, // 16: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
-	30, // 17: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
-	31, // 18: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
-	0,  // 19: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
-	32, // 20: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
-	2,  // 21: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	2,  // 22: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	4,  // 23: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	6,  // 24: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	8,  // 25: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	10, // 26: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	12, // 27: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	14, // 28: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	16, // 29: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	18, // 30: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	22, // 31: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	24, // 32: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	20, // 33: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	5,  // 34: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	7,  // 35: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	9,  // 36: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	11, // 37: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	13, // 38: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	15, // 39: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	17, // 40: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	19, // 41: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	23, // 42: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	25, // 43: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	21, // 44: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	34, // [34:45] is the sub-list for method output_type
-	23, // [23:34] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	28, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
+	28, // 1: corvo.v1.JobError.started_at:type_name -> google.protobuf.Timestamp
+	1,  // 2: corvo.v1.JobError.kind:type_name -> corvo.v1.FailureKind
+	0,  // 3: corvo.v1.Job.state:type_name -> corvo.v1.JobState
+	28, // 4: corvo.v1.Job.lease_expires_at:type_name -> google.protobuf.Timestamp
+	28, // 5: corvo.v1.Job.scheduled_at:type_name -> google.protobuf.Timestamp
+	28, // 6: corvo.v1.Job.expire_at:type_name -> google.protobuf.Timestamp
+	28, // 7: corvo.v1.Job.created_at:type_name -> google.protobuf.Timestamp
+	28, // 8: corvo.v1.Job.started_at:type_name -> google.protobuf.Timestamp
+	28, // 9: corvo.v1.Job.completed_at:type_name -> google.protobuf.Timestamp
+	28, // 10: corvo.v1.Job.failed_at:type_name -> google.protobuf.Timestamp
+	3,  // 11: corvo.v1.Job.errors:type_name -> corvo.v1.JobError
+	29, // 12: corvo.v1.Job.agent:type_name -> corvo.v1.AgentState
+	28, // 13: corvo.v1.Job.cancelled_at:type_name -> google.protobuf.Timestamp
+	5,  // 14: corvo.v1.Job.waiting_for:type_name -> corvo.v1.JobDependency
+	28, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
+	30, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
+	31, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
+	32, // 18: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
+	33, // 19: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
+	2,  // 20: corvo.v1.Job.cancel_cause:type_name -> corvo.v1.CancelCause
+	0,  // 21: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
+	34, // 22: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
+	4,  // 23: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
+	4,  // 24: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	6,  // 25: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	8,  // 26: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	10, // 27: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	12, // 28: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	14, // 29: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	16, // 30: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	18, // 31: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	20, // 32: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	24, // 33: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	26, // 34: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	22, // 35: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	7,  // 36: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	9,  // 37: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	11, // 38: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	13, // 39: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	15, // 40: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	17, // 41: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	19, // 42: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	21, // 43: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	25, // 44: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	27, // 45: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	23, // 46: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	36, // [36:47] is the sub-list for method output_type
+	25, // [25:36] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }
@@ -2817,7 +3011,7 @@ func file_corvo_v1_job_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_job_proto_rawDesc), len(file_corvo_v1_job_proto_rawDesc)),
-			NumEnums:      1,
+			NumEnums:      3,
 			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,

@@ -685,7 +685,9 @@ type ErrorGroup struct {
 	// resolved.
 	State string `protobuf:"bytes,101,opt,name=state,proto3" json:"state,omitempty"`
 	// The note that an operator has added to the group, if any.
-	Note          string `protobuf:"bytes,102,opt,name=note,proto3" json:"note,omitempty"`
+	Note string `protobuf:"bytes,102,opt,name=note,proto3" json:"note,omitempty"`
+	// What has caused the errors. Errors of different kinds never share a group.
+	Kind          FailureKind `protobuf:"varint,103,opt,name=kind,proto3,enum=corvo.v1.FailureKind" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -802,6 +804,13 @@ func (x *ErrorGroup) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *ErrorGroup) GetKind() FailureKind {
+	if x != nil {
+		return x.Kind
+	}
+	return FailureKind_FAILURE_KIND_UNSPECIFIED
 }
 
 // The parameters of `CompareErrorGroup`.
@@ -1142,7 +1151,7 @@ var File_corvo_v1_stats_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/stats.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"4\n" +
+	"\x14corvo/v1/stats.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x12corvo/v1/job.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"4\n" +
 	"\x14GetThroughputRequest\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"s\n" +
 	"\x15GetThroughputResponse\x12<\n" +
@@ -1190,7 +1199,7 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\x17ListErrorGroupsResponse\x124\n" +
 	"\x06groups\x18\x01 \x03(\v2\x14.corvo.v1.ErrorGroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x96\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xc1\x03\n" +
 	"\n" +
 	"ErrorGroup\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x01R\x02id\x12\x1c\n" +
@@ -1204,7 +1213,8 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\vlast_job_id\x18\t \x01(\tR\tlastJobId\x12\x14\n" +
 	"\x05trend\x18d \x03(\x05R\x05trend\x12\x1c\n" +
 	"\x05state\x18e \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x12\n" +
-	"\x04note\x18f \x01(\tR\x04note\"R\n" +
+	"\x04note\x18f \x01(\tR\x04note\x12)\n" +
+	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\"R\n" +
 	"\x18CompareErrorGroupRequest\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04@\x04X\x01R\x02id\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xb2\x01\n" +
@@ -1270,6 +1280,7 @@ var file_corvo_v1_stats_proto_goTypes = []any{
 	(*SetErrorGroupRequest)(nil),      // 12: corvo.v1.SetErrorGroupRequest
 	(*SetErrorGroupResponse)(nil),     // 13: corvo.v1.SetErrorGroupResponse
 	(*timestamppb.Timestamp)(nil),     // 14: google.protobuf.Timestamp
+	(FailureKind)(0),                  // 15: corvo.v1.FailureKind
 }
 var file_corvo_v1_stats_proto_depIdxs = []int32{
 	2,  // 0: corvo.v1.GetThroughputResponse.minutes:type_name -> corvo.v1.ThroughputMinute
@@ -1280,22 +1291,23 @@ var file_corvo_v1_stats_proto_depIdxs = []int32{
 	8,  // 5: corvo.v1.ListErrorGroupsResponse.groups:type_name -> corvo.v1.ErrorGroup
 	14, // 6: corvo.v1.ErrorGroup.first_at:type_name -> google.protobuf.Timestamp
 	14, // 7: corvo.v1.ErrorGroup.last_at:type_name -> google.protobuf.Timestamp
-	11, // 8: corvo.v1.CompareErrorGroupResponse.facts:type_name -> corvo.v1.ErrorFact
-	0,  // 9: corvo.v1.StatsService.GetThroughput:input_type -> corvo.v1.GetThroughputRequest
-	3,  // 10: corvo.v1.StatsService.GetStats:input_type -> corvo.v1.GetStatsRequest
-	6,  // 11: corvo.v1.StatsService.ListErrorGroups:input_type -> corvo.v1.ListErrorGroupsRequest
-	9,  // 12: corvo.v1.StatsService.CompareErrorGroup:input_type -> corvo.v1.CompareErrorGroupRequest
-	12, // 13: corvo.v1.StatsService.SetErrorGroup:input_type -> corvo.v1.SetErrorGroupRequest
-	1,  // 14: corvo.v1.StatsService.GetThroughput:output_type -> corvo.v1.GetThroughputResponse
-	4,  // 15: corvo.v1.StatsService.GetStats:output_type -> corvo.v1.GetStatsResponse
-	7,  // 16: corvo.v1.StatsService.ListErrorGroups:output_type -> corvo.v1.ListErrorGroupsResponse
-	10, // 17: corvo.v1.StatsService.CompareErrorGroup:output_type -> corvo.v1.CompareErrorGroupResponse
-	13, // 18: corvo.v1.StatsService.SetErrorGroup:output_type -> corvo.v1.SetErrorGroupResponse
-	14, // [14:19] is the sub-list for method output_type
-	9,  // [9:14] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	15, // 8: corvo.v1.ErrorGroup.kind:type_name -> corvo.v1.FailureKind
+	11, // 9: corvo.v1.CompareErrorGroupResponse.facts:type_name -> corvo.v1.ErrorFact
+	0,  // 10: corvo.v1.StatsService.GetThroughput:input_type -> corvo.v1.GetThroughputRequest
+	3,  // 11: corvo.v1.StatsService.GetStats:input_type -> corvo.v1.GetStatsRequest
+	6,  // 12: corvo.v1.StatsService.ListErrorGroups:input_type -> corvo.v1.ListErrorGroupsRequest
+	9,  // 13: corvo.v1.StatsService.CompareErrorGroup:input_type -> corvo.v1.CompareErrorGroupRequest
+	12, // 14: corvo.v1.StatsService.SetErrorGroup:input_type -> corvo.v1.SetErrorGroupRequest
+	1,  // 15: corvo.v1.StatsService.GetThroughput:output_type -> corvo.v1.GetThroughputResponse
+	4,  // 16: corvo.v1.StatsService.GetStats:output_type -> corvo.v1.GetStatsResponse
+	7,  // 17: corvo.v1.StatsService.ListErrorGroups:output_type -> corvo.v1.ListErrorGroupsResponse
+	10, // 18: corvo.v1.StatsService.CompareErrorGroup:output_type -> corvo.v1.CompareErrorGroupResponse
+	13, // 19: corvo.v1.StatsService.SetErrorGroup:output_type -> corvo.v1.SetErrorGroupResponse
+	15, // [15:20] is the sub-list for method output_type
+	10, // [10:15] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_stats_proto_init() }
@@ -1303,6 +1315,7 @@ func file_corvo_v1_stats_proto_init() {
 	if File_corvo_v1_stats_proto != nil {
 		return
 	}
+	file_corvo_v1_job_proto_init()
 	file_corvo_v1_stats_proto_msgTypes[12].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -310,8 +310,8 @@ type AgentConfig struct {
 	// The maximum total cost in US dollars. When the job exceeds this limit, it is held until a person approves it. The
 	// default, 0, means no limit.
 	MaxCostUsd float64 `protobuf:"fixed64,2,opt,name=max_cost_usd,json=maxCostUsd,proto3" json:"max_cost_usd,omitempty"`
-	// How long one iteration may run after it was fetched, for example `90s` or `2m`. An iteration that takes longer
-	// counts as a failed attempt, even if the worker sends heartbeats. By default there is no time limit.
+	// How long one iteration may run after it was fetched, for example `90s` or `2m`. It works like the job's
+	// `time_limit_ms`. By default there is no time limit.
 	IterationTimeout string `protobuf:"bytes,3,opt,name=iteration_timeout,json=iterationTimeout,proto3" json:"iteration_timeout,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -377,8 +377,8 @@ type AgentState struct {
 	// The maximum total cost in US dollars. When the job exceeds this limit, it is held until a person approves it. The
 	// default, 0, means no limit.
 	MaxCostUsd float64 `protobuf:"fixed64,2,opt,name=max_cost_usd,json=maxCostUsd,proto3" json:"max_cost_usd,omitempty"`
-	// How long one iteration may run after it was fetched, for example `90s` or `2m`. An iteration that takes longer
-	// counts as a failed attempt, even if the worker sends heartbeats. By default there is no time limit.
+	// How long one iteration may run after it was fetched, for example `90s` or `2m`. It works like the job's
+	// `time_limit_ms`. By default there is no time limit.
 	IterationTimeout string `protobuf:"bytes,3,opt,name=iteration_timeout,json=iterationTimeout,proto3" json:"iteration_timeout,omitempty"`
 	// The number of the agent job's current iteration, starting at 1. It is not set for other jobs.
 	Iteration int32 `protobuf:"varint,4,opt,name=iteration,proto3" json:"iteration,omitempty"`
@@ -537,7 +537,8 @@ type ChainStep struct {
 	// The queue in which the step's job runs.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
 	// The payload of the step's job, as a JSON object. Corvo adds `previous_job_id` and `previous_result` to it, or
-	// `failed_job_id`, `failed_step` and `error` for an `on_failure` job. Your own fields take precedence over the added
+	// `failed_job_id`, `failed_step` and `error` for an `on_failure` job. If the previous result could not be stored,
+	// `previous_result_error` says why, in place of `previous_result`. Your own fields take precedence over the added
 	// fields. Corvo wraps a value that is not an object, so that `5` becomes `{"payload": 5}`. The REST API warns about
 	// this wrapping in the `Corvo-Warning` header. The SDKs reject a value that is not an object.
 	PayloadJson string `protobuf:"bytes,2,opt,name=payload_json,json=payloadJson,proto3" json:"payload_json,omitempty"`
@@ -638,8 +639,8 @@ type JobOptions struct {
 	DelayMs int64 `protobuf:"varint,122,opt,name=delay_ms,json=delayMs,proto3" json:"delay_ms,omitempty"`
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
-	// The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-	// this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
+	// The longest time in milliseconds that one attempt may run, up to a day. The worker is then asked to stop. A result
+	// still completes the job, until the attempt fails after the worker's `stop_grace_ms`. The default is no limit.
 	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -893,8 +894,8 @@ type EnqueueRequest struct {
 	IgnoreMissingDependencies bool `protobuf:"varint,137,opt,name=ignore_missing_dependencies,json=ignoreMissingDependencies,proto3" json:"ignore_missing_dependencies,omitempty"`
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
-	// The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-	// this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
+	// The longest time in milliseconds that one attempt may run, up to a day. The worker is then asked to stop. A result
+	// still completes the job, until the attempt fails after the worker's `stop_grace_ms`. The default is no limit.
 	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1820,7 +1821,7 @@ type FetchRequest struct {
 	// Fetches from all queues that match this pattern, for example `thumbnails.*`. The queues take turns.
 	Pattern string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
-	// The server then ends the lease, even if the worker renews it. The default is 30,000.
+	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
 	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2194,7 +2195,7 @@ type FetchBatchRequest struct {
 	// Fetches from all queues that match this pattern, for example `thumbnails.*`. The queues take turns.
 	Pattern string `protobuf:"bytes,113,opt,name=pattern,proto3" json:"pattern,omitempty"`
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
-	// The server then ends the lease, even if the worker renews it. The default is 30,000.
+	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
 	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3358,9 +3359,9 @@ type LifecycleStreamRequest struct {
 	// up an attempt. If that fetch is still waiting, it gets no jobs.
 	CancelFetch string `protobuf:"bytes,111,opt,name=cancel_fetch,json=cancelFetch,proto3" json:"cancel_fetch,omitempty"`
 	// The last `lease_revision` that the server sent you, or 0 the first time. If you set this field, the server delays
-	// its response until it takes a job away from the worker `worker_id`, for example because the job was cancelled. If
-	// that does not happen within `wait_ms`, the server responds anyway. The frame must not acknowledge, fetch or enqueue
-	// jobs.
+	// its response until a heartbeat has news for the worker `worker_id`: a request to stop, a lost lease or changed
+	// steps. If that does not happen within `wait_ms`, the server responds anyway. The frame must not acknowledge, fetch
+	// or enqueue jobs.
 	WatchLeases *uint64 `protobuf:"varint,112,opt,name=watch_leases,json=watchLeases,proto3,oneof" json:"watch_leases,omitempty"`
 	// The queues and patterns to fetch from. This field can be up to 1 MiB in size. The response has a `queue_set_id` for
 	// later frames.
@@ -3368,7 +3369,7 @@ type LifecycleStreamRequest struct {
 	// The `queue_set_id` from an earlier response. Send it to fetch from the same queues without repeating `queue_set`.
 	QueueSetId string `protobuf:"bytes,114,opt,name=queue_set_id,json=queueSetId,proto3" json:"queue_set_id,omitempty"`
 	// How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
-	// The server then ends the lease, even if the worker renews it. The default is 30,000.
+	// The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
 	StopGraceMs   *uint32 `protobuf:"varint,115,opt,name=stop_grace_ms,json=stopGraceMs,proto3,oneof" json:"stop_grace_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3768,8 +3769,8 @@ type LifecycleEnqueueItem struct {
 	IgnoreMissingDependencies bool `protobuf:"varint,137,opt,name=ignore_missing_dependencies,json=ignoreMissingDependencies,proto3" json:"ignore_missing_dependencies,omitempty"`
 	// The job's limits, group and sequence, which control when it may start.
 	Flow *Flow `protobuf:"bytes,134,opt,name=flow,proto3" json:"flow,omitempty"`
-	// The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-	// this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
+	// The longest time in milliseconds that one attempt may run, up to a day. The worker is then asked to stop. A result
+	// still completes the job, until the attempt fails after the worker's `stop_grace_ms`. The default is no limit.
 	TimeLimitMs   int64 `protobuf:"varint,135,opt,name=time_limit_ms,json=timeLimitMs,proto3" json:"time_limit_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -5462,22 +5463,24 @@ func (x *HeartbeatRequest) GetValidateOnly() bool {
 // The result of a heartbeat for one job.
 type HeartbeatJobResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// `ok` if the lease was extended, or `cancel` if the worker must stop running the job.
+	// `cancel` if the worker must stop running the job, and otherwise `ok`. See `stop` for whether it still has the lease.
 	Status string `protobuf:"bytes,1,opt,name=status,proto3" json:"status,omitempty"`
 	// Why the status is `cancel`: the job no longer exists (`not_found`), is no longer running (`not_active`), or is now
-	// leased to another worker (`stale_fence`).
+	// leased to another worker (`stale_fence`). It is empty at a time limit.
 	Reason string `protobuf:"bytes,100,opt,name=reason,proto3" json:"reason,omitempty"`
 	// True if the job's cost exceeds a per-job budget. Depending on the budget's `on_exceed` setting, the job has been
 	// held, cancelled or left running.
 	BudgetExceeded bool `protobuf:"varint,101,opt,name=budget_exceeded,json=budgetExceeded,proto3" json:"budget_exceeded,omitempty"`
 	// The earliest time at which the extended lease can expire, according to the server's clock. Server downtime extends
-	// the lease further. This field is not set if a budget has held or cancelled the job.
+	// the lease further. This field is not set if the lease is lost, or if this heartbeat has exceeded a budget that stops
+	// the job.
 	LeaseExpiresAt *timestamppb.Timestamp `protobuf:"bytes,102,opt,name=lease_expires_at,json=leaseExpiresAt,proto3" json:"lease_expires_at,omitempty"`
 	// A marker that changes whenever the job's steps change, or empty if the job has no steps. If it differs from the
 	// last `cursor` that you got for this job, call `ListSteps` to get the changes.
 	StepsCursor string `protobuf:"bytes,140,opt,name=steps_cursor,json=stepsCursor,proto3" json:"steps_cursor,omitempty"`
 	// Set with the status `cancel` if the worker still has the lease. Ask the handler to stop, keep sending heartbeats,
-	// and report its outcome as usual. The server ends the lease at that report, or after `stop_grace_ms`.
+	// and report its outcome as usual. The server ends the lease at that report, even if it rejects the report, or after
+	// `stop_grace_ms`. Until then, the lease counts against the job's limits, and the job does not start again.
 	Stop          StopCause `protobuf:"varint,103,opt,name=stop,proto3,enum=corvo.v1.StopCause" json:"stop,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

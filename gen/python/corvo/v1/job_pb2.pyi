@@ -29,6 +29,29 @@ class JobState(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     JOB_STATE_WAITING: _ClassVar[JobState]
     JOB_STATE_ROLLING_BACK: _ClassVar[JobState]
     JOB_STATE_PARKED: _ClassVar[JobState]
+
+class FailureKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    FAILURE_KIND_UNSPECIFIED: _ClassVar[FailureKind]
+    FAILURE_KIND_HANDLER: _ClassVar[FailureKind]
+    FAILURE_KIND_LEASE_EXPIRED: _ClassVar[FailureKind]
+    FAILURE_KIND_TIME_LIMIT: _ClassVar[FailureKind]
+    FAILURE_KIND_EXPIRED: _ClassVar[FailureKind]
+    FAILURE_KIND_DAMAGED: _ClassVar[FailureKind]
+    FAILURE_KIND_DEPENDENCY_MISSING: _ClassVar[FailureKind]
+    FAILURE_KIND_REJECTED: _ClassVar[FailureKind]
+    FAILURE_KIND_STEP_MISTAKE: _ClassVar[FailureKind]
+    FAILURE_KIND_ROLLBACK_BLOCKED: _ClassVar[FailureKind]
+
+class CancelCause(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
+    __slots__ = ()
+    CANCEL_CAUSE_UNSPECIFIED: _ClassVar[CancelCause]
+    CANCEL_CAUSE_REQUEST: _ClassVar[CancelCause]
+    CANCEL_CAUSE_HANDLER: _ClassVar[CancelCause]
+    CANCEL_CAUSE_REPLACED: _ClassVar[CancelCause]
+    CANCEL_CAUSE_BUDGET: _ClassVar[CancelCause]
+    CANCEL_CAUSE_PARENT: _ClassVar[CancelCause]
+    CANCEL_CAUSE_DEADLOCK: _ClassVar[CancelCause]
 JOB_STATE_UNSPECIFIED: JobState
 JOB_STATE_PENDING: JobState
 JOB_STATE_ACTIVE: JobState
@@ -41,6 +64,23 @@ JOB_STATE_SCHEDULED: JobState
 JOB_STATE_WAITING: JobState
 JOB_STATE_ROLLING_BACK: JobState
 JOB_STATE_PARKED: JobState
+FAILURE_KIND_UNSPECIFIED: FailureKind
+FAILURE_KIND_HANDLER: FailureKind
+FAILURE_KIND_LEASE_EXPIRED: FailureKind
+FAILURE_KIND_TIME_LIMIT: FailureKind
+FAILURE_KIND_EXPIRED: FailureKind
+FAILURE_KIND_DAMAGED: FailureKind
+FAILURE_KIND_DEPENDENCY_MISSING: FailureKind
+FAILURE_KIND_REJECTED: FailureKind
+FAILURE_KIND_STEP_MISTAKE: FailureKind
+FAILURE_KIND_ROLLBACK_BLOCKED: FailureKind
+CANCEL_CAUSE_UNSPECIFIED: CancelCause
+CANCEL_CAUSE_REQUEST: CancelCause
+CANCEL_CAUSE_HANDLER: CancelCause
+CANCEL_CAUSE_REPLACED: CancelCause
+CANCEL_CAUSE_BUDGET: CancelCause
+CANCEL_CAUSE_PARENT: CancelCause
+CANCEL_CAUSE_DEADLOCK: CancelCause
 
 class JobError(_message.Message):
     __slots__ = ()
@@ -53,6 +93,7 @@ class JobError(_message.Message):
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     STARTED_AT_FIELD_NUMBER: _ClassVar[int]
     WORKER_VERSION_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
     id: int
     job_id: str
     attempt: int
@@ -62,7 +103,8 @@ class JobError(_message.Message):
     worker_id: str
     started_at: _timestamp_pb2.Timestamp
     worker_version: str
-    def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., attempt: _Optional[int] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_version: _Optional[str] = ...) -> None: ...
+    kind: FailureKind
+    def __init__(self, id: _Optional[int] = ..., job_id: _Optional[str] = ..., attempt: _Optional[int] = ..., error: _Optional[str] = ..., backtrace: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_id: _Optional[str] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., worker_version: _Optional[str] = ..., kind: _Optional[_Union[FailureKind, str]] = ...) -> None: ...
 
 class Job(_message.Message):
     __slots__ = ()
@@ -120,6 +162,7 @@ class Job(_message.Message):
     IDEMPOTENCY_KEY_FIELD_NUMBER: _ClassVar[int]
     CALLBACK_OF_FIELD_NUMBER: _ClassVar[int]
     RESULT_ERROR_FIELD_NUMBER: _ClassVar[int]
+    CANCEL_CAUSE_FIELD_NUMBER: _ClassVar[int]
     ENDING_FIELD_NUMBER: _ClassVar[int]
     UNDO_COUNT_FIELD_NUMBER: _ClassVar[int]
     UNDONE_COUNT_FIELD_NUMBER: _ClassVar[int]
@@ -180,13 +223,14 @@ class Job(_message.Message):
     idempotency_key: str
     callback_of: _worker_pb2.JobBatch
     result_error: str
+    cancel_cause: CancelCause
     ending: JobState
     undo_count: int
     undone_count: int
     point_of_no_return: str
     undoing: _worker_pb2.Undoing
     retried_as: str
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., suspended: _Optional[bool] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., idempotency_key: _Optional[str] = ..., callback_of: _Optional[_Union[_worker_pb2.JobBatch, _Mapping]] = ..., result_error: _Optional[str] = ..., ending: _Optional[_Union[JobState, str]] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[str] = ..., undoing: _Optional[_Union[_worker_pb2.Undoing, _Mapping]] = ..., retried_as: _Optional[str] = ...) -> None: ...
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., retry_backoff: _Optional[str] = ..., retry_base_delay_ms: _Optional[int] = ..., retry_max_delay_ms: _Optional[int] = ..., unique_key: _Optional[str] = ..., worker_id: _Optional[str] = ..., hostname: _Optional[str] = ..., tags_json: _Optional[str] = ..., progress_json: _Optional[str] = ..., checkpoint_json: _Optional[str] = ..., result_json: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., parent_id: _Optional[str] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., errors: _Optional[_Iterable[_Union[JobError, _Mapping]]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., hold_reason: _Optional[str] = ..., fence: _Optional[int] = ..., cancelled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., revision_note: _Optional[str] = ..., revisions: _Optional[int] = ..., cost_usd: _Optional[float] = ..., releases: _Optional[int] = ..., release_reason: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., chain_config_json: _Optional[str] = ..., waiting_for: _Optional[_Iterable[_Union[JobDependency, _Mapping]]] = ..., batch_id: _Optional[str] = ..., schedule_id: _Optional[str] = ..., schedule_slot_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., callback_url: _Optional[str] = ..., creator: _Optional[str] = ..., artifacts: _Optional[_Iterable[_Union[_worker_pb2.JobArtifact, _Mapping]]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., time_limit_ms: _Optional[int] = ..., step_count: _Optional[int] = ..., parent_step: _Optional[str] = ..., suspended: _Optional[bool] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., idempotency_key: _Optional[str] = ..., callback_of: _Optional[_Union[_worker_pb2.JobBatch, _Mapping]] = ..., result_error: _Optional[str] = ..., cancel_cause: _Optional[_Union[CancelCause, str]] = ..., ending: _Optional[_Union[JobState, str]] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ..., point_of_no_return: _Optional[str] = ..., undoing: _Optional[_Union[_worker_pb2.Undoing, _Mapping]] = ..., retried_as: _Optional[str] = ...) -> None: ...
 
 class JobDependency(_message.Message):
     __slots__ = ()

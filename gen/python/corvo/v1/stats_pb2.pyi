@@ -1,6 +1,7 @@
 import datetime
 
 from corvo.options.v1 import options_pb2 as _options_pb2
+from corvo.v1 import job_pb2 as _job_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
 from google.protobuf.internal import containers as _containers
@@ -128,6 +129,7 @@ class ErrorGroup(_message.Message):
     TREND_FIELD_NUMBER: _ClassVar[int]
     STATE_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     words: str
@@ -140,7 +142,8 @@ class ErrorGroup(_message.Message):
     trend: _containers.RepeatedScalarFieldContainer[int]
     state: str
     note: str
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., failures: _Optional[int] = ..., dead: _Optional[int] = ..., first_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_job_id: _Optional[str] = ..., trend: _Optional[_Iterable[int]] = ..., state: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...
+    kind: _job_pb2.FailureKind
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., failures: _Optional[int] = ..., dead: _Optional[int] = ..., first_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_job_id: _Optional[str] = ..., trend: _Optional[_Iterable[int]] = ..., state: _Optional[str] = ..., note: _Optional[str] = ..., kind: _Optional[_Union[_job_pb2.FailureKind, str]] = ...) -> None: ...
 
 class CompareErrorGroupRequest(_message.Message):
     __slots__ = ()

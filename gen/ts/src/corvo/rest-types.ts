@@ -685,6 +685,7 @@ export interface Job {
   idempotency_key?: string;
   callback_of?: JobBatch;
   result_error?: string;
+  cancel_cause?: string;
   ending?: string;
   undo_count?: number;
   undone_count?: number;
@@ -1485,6 +1486,7 @@ export interface JobError {
   worker_id?: string;
   started_at?: string;
   worker_version?: string;
+  kind?: string;
 }
 
 export interface JobDependency {
@@ -1672,6 +1674,7 @@ export interface ErrorGroup {
   trend?: number[];
   state: string;
   note?: string;
+  kind?: string;
 }
 
 export interface ErrorFact {

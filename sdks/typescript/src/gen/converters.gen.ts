@@ -27,7 +27,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, Undoing, JobBatch, BatchCounts, JobInfo, JobError, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, FailureKind, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, CancelCause, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, Undoing, JobBatch, BatchCounts, JobInfo, JobError, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -1018,6 +1018,7 @@ export function decodeErrorGroup(message: statsPb.ErrorGroup): ErrorGroup {
     trend: message.trend.map((item) => item),
     state: message.state,
     note: message.note,
+    kind: convert.enumWord(jobPb.FailureKindSchema, message.kind) as FailureKind,
   };
 }
 
@@ -1304,6 +1305,7 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     idempotencyKey: message.idempotencyKey,
     callbackOf: message.callbackOf === undefined ? undefined : decodeJobBatch(message.callbackOf),
     resultError: message.resultError,
+    cancelCause: convert.enumWord(jobPb.CancelCauseSchema, message.cancelCause) as CancelCause,
     ending: convert.enumWord(jobPb.JobStateSchema, message.ending) as JobState,
     undoCount: message.undoCount,
     undoneCount: message.undoneCount,
@@ -1324,6 +1326,7 @@ export function decodeJobError(message: jobPb.JobError): JobError {
     workerId: message.workerId,
     startedAt: message.startedAt === undefined ? undefined : timestampDate(message.startedAt),
     workerVersion: message.workerVersion,
+    kind: convert.enumWord(jobPb.FailureKindSchema, message.kind) as FailureKind,
   };
 }
 

@@ -6,7 +6,7 @@ import type { CallOptions, ChangeOptions } from "../core/calls.js";
  * A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain
  * the details.
  */
-export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling";
+export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping";
 
 /** What a suspended job is waiting for at one step. */
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
@@ -25,6 +25,9 @@ export type HoldKind = "operator" | "handler" | "policy" | "max_iterations" | "m
 
 /** Whether a limit currently allows the jobs with a given key, such as a customer ID, to start. */
 export type LimitKeyState = "open" | "full" | "rate_limited" | "paused";
+
+/** What has caused a failure. Decide by this kind, because the error's text is for people and can change. */
+export type FailureKind = "handler" | "lease_expired" | "time_limit" | "expired" | "damaged" | "dependency_missing" | "rejected" | "step_mistake" | "rollback_blocked";
 
 /** What a schedule does when a run is due but the job from its previous run has not finished. */
 export type Overlap = "skip" | "allow" | "buffer_one" | "cancel_previous";
@@ -54,6 +57,9 @@ export type JobBackoff = "exponential" | "linear" | "fixed" | "none" | "full_jit
  * example `queue_paused`.
  */
 export type EventType = "enqueued" | "started" | "completed" | "failed" | "retried" | "cancelled" | "held" | "approved" | "rejected" | "progress" | "moved" | "deleted" | "promoted" | "reclaimed" | "expired" | "retrying" | "dead" | "continued" | "requeued" | "revised" | "released" | "priority_changed" | "purged" | "batch_completed" | "schedule_fired" | "budget_exceeded" | "queue_created" | "queue_paused" | "queue_resumed" | "queue_drained" | "queue_cleared" | "queue_deleted" | "queue_limits_changed" | "webhook_test" | "suspended" | "resumed" | "signalled" | "cancelling" | "undeleted" | "rolling_back" | "parked";
+
+/** Who or what has cancelled a job. */
+export type CancelCause = "request" | "handler" | "replaced" | "budget" | "parent" | "deadlock";
 
 /**
  * `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
@@ -1469,8 +1475,8 @@ export interface AgentPosition {
    */
   maxCostUsd: number;
   /**
-   * How long one iteration may run after it was fetched, for example `90s` or `2m`. An iteration that takes
-   * longer counts as a failed attempt, even if the worker sends heartbeats. By default there is no time limit.
+   * How long one iteration may run after it was fetched, for example `90s` or `2m`. It works like the job's
+   * `time_limit_ms`. By default there is no time limit.
    */
   iterationTimeout: string;
   /** The number of the agent job's current iteration, starting at 1. It is not set for other jobs. */
@@ -2063,6 +2069,8 @@ export interface ErrorGroup {
   state: string;
   /** The note that an operator has added to the group, if any. */
   note: string;
+  /** What has caused the errors. Errors of different kinds never share a group. */
+  kind: FailureKind;
 }
 
 /** What distinguishes the jobs of an error group from completed jobs. */
@@ -2593,6 +2601,8 @@ export interface JobInfo<Result = unknown> {
   callbackOf: JobBatch | undefined;
   /** Why the result of this completed job could not be stored, if it has none for that reason. */
   resultError: string;
+  /** Who or what has cancelled the job, if it is cancelled or is rolling back for that reason. */
+  cancelCause: CancelCause;
   /**
    * The state that a workflow will have once its functions, children and undos have ended. It is set only from
    * the moment that the workflow has begun to end.
@@ -2630,6 +2640,8 @@ export interface JobError {
   startedAt: Date | undefined;
   /** The version of the application that ran the attempt, if its worker reported one. */
   workerVersion: string;
+  /** What has caused the failure. */
+  kind: FailureKind;
 }
 
 /** A page of search results. */
@@ -2757,7 +2769,7 @@ export interface RetryJobOptions extends ChangeOptions {
   /**
    * Retries the job only if it is in one of these states, and fails with `WRONG_STATE` otherwise. For example,
    * `scheduled` prevents a second click on "Send now" from repeating a job that has just completed. If you list
-   * `active`, a running job is taken from its worker, and can start again before its handler has stopped. The
+   * `active`, a running job's worker is asked to stop, and the job starts again when that lease has ended. The
    * list can have at most 16 items.
    */
   ifState?: readonly JobState[];

@@ -54,8 +54,6 @@ type JobDocument struct {
 	IterationsTotal uint32 `protobuf:"varint,25,opt,name=iterations_total,json=iterationsTotal,proto3" json:"iterations_total,omitempty"`
 	// Size of the stored records in bytes.
 	IterationBytes uint32 `protobuf:"varint,26,opt,name=iteration_bytes,json=iterationBytes,proto3" json:"iteration_bytes,omitempty"`
-	// The serving time at which the current attempt reaches its time limit, or 0 if it has none.
-	AttemptDeadlineMs uint64 `protobuf:"varint,27,opt,name=attempt_deadline_ms,json=attemptDeadlineMs,proto3" json:"attempt_deadline_ms,omitempty"`
 	// Note of the last rejection or revision.
 	RevisionNote []byte `protobuf:"bytes,28,opt,name=revision_note,json=revisionNote,proto3" json:"revision_note,omitempty"`
 	// Number of revisions.
@@ -66,6 +64,10 @@ type JobDocument struct {
 	Releases uint32 `protobuf:"varint,32,opt,name=releases,proto3" json:"releases,omitempty"`
 	// Reason of the last release, or of the worker that cancelled it.
 	ReleaseReason []byte `protobuf:"bytes,33,opt,name=release_reason,json=releaseReason,proto3" json:"release_reason,omitempty"`
+	// The corvo.v1.CancelCause, from the moment that the job is cancelled until it runs again.
+	CancelCause uint32 `protobuf:"varint,34,opt,name=cancel_cause,json=cancelCause,proto3" json:"cancel_cause,omitempty"`
+	// Why the ack that completed the job had no result.
+	ResultError []byte `protobuf:"bytes,35,opt,name=result_error,json=resultError,proto3" json:"result_error,omitempty"`
 	// The name of the parent's step that enqueued this job.
 	ParentStep []byte `protobuf:"bytes,38,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
 	// 1: that step has detached the job.
@@ -223,13 +225,6 @@ func (x *JobDocument) GetIterationBytes() uint32 {
 	return 0
 }
 
-func (x *JobDocument) GetAttemptDeadlineMs() uint64 {
-	if x != nil {
-		return x.AttemptDeadlineMs
-	}
-	return 0
-}
-
 func (x *JobDocument) GetRevisionNote() []byte {
 	if x != nil {
 		return x.RevisionNote
@@ -261,6 +256,20 @@ func (x *JobDocument) GetReleases() uint32 {
 func (x *JobDocument) GetReleaseReason() []byte {
 	if x != nil {
 		return x.ReleaseReason
+	}
+	return nil
+}
+
+func (x *JobDocument) GetCancelCause() uint32 {
+	if x != nil {
+		return x.CancelCause
+	}
+	return 0
+}
+
+func (x *JobDocument) GetResultError() []byte {
+	if x != nil {
+		return x.ResultError
 	}
 	return nil
 }
@@ -823,6 +832,8 @@ type JobFailure struct {
 	StartedAtMs uint64 `protobuf:"varint,6,opt,name=started_at_ms,json=startedAtMs,proto3" json:"started_at_ms,omitempty"`
 	// Version of the worker's program.
 	WorkerVersion []byte `protobuf:"bytes,7,opt,name=worker_version,json=workerVersion,proto3" json:"worker_version,omitempty"`
+	// The corvo.v1.FailureKind.
+	Kind          uint32 `protobuf:"varint,8,opt,name=kind,proto3" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -906,6 +917,141 @@ func (x *JobFailure) GetWorkerVersion() []byte {
 	return nil
 }
 
+func (x *JobFailure) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
+// What a lease keeps after its job has stopped being active. See `lifecycle/stopping.ts` in the engine.
+type RevokedLease struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the worker that holds the lease.
+	WorkerId []byte `protobuf:"bytes,1,opt,name=worker_id,json=workerId,proto3" json:"worker_id,omitempty"`
+	// The serial of the sequence whose next job waits for the lease, or 0.
+	Sequence float64 `protobuf:"fixed64,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// What the lease takes from limits.
+	Units         []*HeldUnits `protobuf:"bytes,3,rep,name=units,proto3" json:"units,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RevokedLease) Reset() {
+	*x = RevokedLease{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RevokedLease) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RevokedLease) ProtoMessage() {}
+
+func (x *RevokedLease) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RevokedLease.ProtoReflect.Descriptor instead.
+func (*RevokedLease) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *RevokedLease) GetWorkerId() []byte {
+	if x != nil {
+		return x.WorkerId
+	}
+	return nil
+}
+
+func (x *RevokedLease) GetSequence() float64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *RevokedLease) GetUnits() []*HeldUnits {
+	if x != nil {
+		return x.Units
+	}
+	return nil
+}
+
+// The part of a concurrency limit that a lease uses.
+type HeldUnits struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The serial of the limit.
+	Limit float64 `protobuf:"fixed64,1,opt,name=limit,proto3" json:"limit,omitempty"`
+	// The key within the limit.
+	Key []byte `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The number of units.
+	Cost          uint32 `protobuf:"varint,3,opt,name=cost,proto3" json:"cost,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldUnits) Reset() {
+	*x = HeldUnits{}
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldUnits) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldUnits) ProtoMessage() {}
+
+func (x *HeldUnits) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldUnits.ProtoReflect.Descriptor instead.
+func (*HeldUnits) Descriptor() ([]byte, []int) {
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *HeldUnits) GetLimit() float64 {
+	if x != nil {
+		return x.Limit
+	}
+	return 0
+}
+
+func (x *HeldUnits) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *HeldUnits) GetCost() uint32 {
+	if x != nil {
+		return x.Cost
+	}
+	return 0
+}
+
 // A finished job: one record of an archive segment.
 type ArchivedJob struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -951,7 +1097,7 @@ type ArchivedJob struct {
 
 func (x *ArchivedJob) Reset() {
 	*x = ArchivedJob{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -963,7 +1109,7 @@ func (x *ArchivedJob) String() string {
 func (*ArchivedJob) ProtoMessage() {}
 
 func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[8]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -976,7 +1122,7 @@ func (x *ArchivedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ArchivedJob.ProtoReflect.Descriptor instead.
 func (*ArchivedJob) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ArchivedJob) GetSeq() uint64 {
@@ -1118,7 +1264,7 @@ type OwnedRecord struct {
 
 func (x *OwnedRecord) Reset() {
 	*x = OwnedRecord{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1130,7 +1276,7 @@ func (x *OwnedRecord) String() string {
 func (*OwnedRecord) ProtoMessage() {}
 
 func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[9]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1143,7 +1289,7 @@ func (x *OwnedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OwnedRecord.ProtoReflect.Descriptor instead.
 func (*OwnedRecord) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *OwnedRecord) GetKind() uint32 {
@@ -1173,7 +1319,7 @@ type PausedPattern struct {
 
 func (x *PausedPattern) Reset() {
 	*x = PausedPattern{}
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1185,7 +1331,7 @@ func (x *PausedPattern) String() string {
 func (*PausedPattern) ProtoMessage() {}
 
 func (x *PausedPattern) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_internal_v1_job_proto_msgTypes[10]
+	mi := &file_corvo_internal_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1198,7 +1344,7 @@ func (x *PausedPattern) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PausedPattern.ProtoReflect.Descriptor instead.
 func (*PausedPattern) Descriptor() ([]byte, []int) {
-	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_corvo_internal_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PausedPattern) GetActor() string {
@@ -1219,7 +1365,8 @@ var File_corvo_internal_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\xff\t\n" +
+	"\x1bcorvo/internal/v1/job.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/hold.proto\"\x8b\n" +
+	"\n" +
 	"\vJobDocument\x12'\n" +
 	"\x0fcheckpoint_json\x18\x01 \x01(\fR\x0echeckpointJson\x12#\n" +
 	"\rprogress_json\x18\x02 \x01(\fR\fprogressJson\x12\x1f\n" +
@@ -1235,14 +1382,15 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x0fattempts_before\x18\x17 \x01(\rR\x0eattemptsBefore\x12'\n" +
 	"\x0fiterations_kept\x18\x18 \x01(\rR\x0eiterationsKept\x12)\n" +
 	"\x10iterations_total\x18\x19 \x01(\rR\x0fiterationsTotal\x12'\n" +
-	"\x0fiteration_bytes\x18\x1a \x01(\rR\x0eiterationBytes\x128\n" +
-	"\x13attempt_deadline_ms\x18\x1b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x11attemptDeadlineMs\x12#\n" +
+	"\x0fiteration_bytes\x18\x1a \x01(\rR\x0eiterationBytes\x12#\n" +
 	"\rrevision_note\x18\x1c \x01(\fR\frevisionNote\x12\x1c\n" +
 	"\trevisions\x18\x1d \x01(\rR\trevisions\x12\x1d\n" +
 	"\n" +
 	"lease_lost\x18\x1f \x01(\rR\tleaseLost\x12\x1a\n" +
 	"\breleases\x18  \x01(\rR\breleases\x12%\n" +
-	"\x0erelease_reason\x18! \x01(\fR\rreleaseReason\x12\x1f\n" +
+	"\x0erelease_reason\x18! \x01(\fR\rreleaseReason\x12!\n" +
+	"\fcancel_cause\x18\" \x01(\rR\vcancelCause\x12!\n" +
+	"\fresult_error\x18# \x01(\fR\vresultError\x12\x1f\n" +
 	"\vparent_step\x18& \x01(\fR\n" +
 	"parentStep\x12\x1a\n" +
 	"\bdetached\x18' \x01(\rR\bdetached\x12\x14\n" +
@@ -1296,7 +1444,7 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\vresult_json\x18\x06 \x01(\fR\n" +
 	"resultJson\x12\x14\n" +
 	"\x05usage\x18\a \x01(\fR\x05usage\x12\x1d\n" +
-	"\x05at_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\xf3\x01\n" +
+	"\x05at_ms\x18\b \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs:\x06\x9a\xb5\x18\x02\b\x01\"\x87\x02\n" +
 	"\n" +
 	"JobFailure\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\rR\aattempt\x12\x14\n" +
@@ -1305,7 +1453,16 @@ const file_corvo_internal_v1_job_proto_rawDesc = "" +
 	"\x05at_ms\x18\x04 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\x04atMs\x12\x1b\n" +
 	"\tworker_id\x18\x05 \x01(\fR\bworkerId\x12,\n" +
 	"\rstarted_at_ms\x18\x06 \x01(\x04B\b\x8a\xb5\x18\x042\x02msR\vstartedAtMs\x12%\n" +
-	"\x0eworker_version\x18\a \x01(\fR\rworkerVersion:\x06\x9a\xb5\x18\x02\b\x01\"\xcd\x04\n" +
+	"\x0eworker_version\x18\a \x01(\fR\rworkerVersion\x12\x12\n" +
+	"\x04kind\x18\b \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\b\x01\"{\n" +
+	"\fRevokedLease\x12\x1b\n" +
+	"\tworker_id\x18\x01 \x01(\fR\bworkerId\x12\x1a\n" +
+	"\bsequence\x18\x02 \x01(\x01R\bsequence\x122\n" +
+	"\x05units\x18\x03 \x03(\v2\x1c.corvo.internal.v1.HeldUnitsR\x05units\"G\n" +
+	"\tHeldUnits\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\x01R\x05limit\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x12\n" +
+	"\x04cost\x18\x03 \x01(\rR\x04cost\"\xcd\x04\n" +
 	"\vArchivedJob\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12'\n" +
 	"\n" +
@@ -1348,7 +1505,7 @@ func file_corvo_internal_v1_job_proto_rawDescGZIP() []byte {
 	return file_corvo_internal_v1_job_proto_rawDescData
 }
 
-var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
+var file_corvo_internal_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*JobDocument)(nil),     // 0: corvo.internal.v1.JobDocument
 	(*StepCarryOver)(nil),   // 1: corvo.internal.v1.StepCarryOver
@@ -1358,20 +1515,23 @@ var file_corvo_internal_v1_job_proto_goTypes = []any{
 	(*Lineage)(nil),         // 5: corvo.internal.v1.Lineage
 	(*IterationRecord)(nil), // 6: corvo.internal.v1.IterationRecord
 	(*JobFailure)(nil),      // 7: corvo.internal.v1.JobFailure
-	(*ArchivedJob)(nil),     // 8: corvo.internal.v1.ArchivedJob
-	(*OwnedRecord)(nil),     // 9: corvo.internal.v1.OwnedRecord
-	(*PausedPattern)(nil),   // 10: corvo.internal.v1.PausedPattern
-	(*v1.Hold)(nil),         // 11: corvo.v1.Hold
+	(*RevokedLease)(nil),    // 8: corvo.internal.v1.RevokedLease
+	(*HeldUnits)(nil),       // 9: corvo.internal.v1.HeldUnits
+	(*ArchivedJob)(nil),     // 10: corvo.internal.v1.ArchivedJob
+	(*OwnedRecord)(nil),     // 11: corvo.internal.v1.OwnedRecord
+	(*PausedPattern)(nil),   // 12: corvo.internal.v1.PausedPattern
+	(*v1.Hold)(nil),         // 13: corvo.v1.Hold
 }
 var file_corvo_internal_v1_job_proto_depIdxs = []int32{
 	7,  // 0: corvo.internal.v1.JobDocument.failures:type_name -> corvo.internal.v1.JobFailure
-	11, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
-	9,  // 2: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
-	3,  // [3:3] is the sub-list for method output_type
-	3,  // [3:3] is the sub-list for method input_type
-	3,  // [3:3] is the sub-list for extension type_name
-	3,  // [3:3] is the sub-list for extension extendee
-	0,  // [0:3] is the sub-list for field type_name
+	13, // 1: corvo.internal.v1.HoldList.holds:type_name -> corvo.v1.Hold
+	9,  // 2: corvo.internal.v1.RevokedLease.units:type_name -> corvo.internal.v1.HeldUnits
+	11, // 3: corvo.internal.v1.ArchivedJob.records:type_name -> corvo.internal.v1.OwnedRecord
+	4,  // [4:4] is the sub-list for method output_type
+	4,  // [4:4] is the sub-list for method input_type
+	4,  // [4:4] is the sub-list for extension type_name
+	4,  // [4:4] is the sub-list for extension extendee
+	0,  // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_corvo_internal_v1_job_proto_init() }
@@ -1385,7 +1545,7 @@ func file_corvo_internal_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_internal_v1_job_proto_rawDesc), len(file_corvo_internal_v1_job_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   11,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -35,7 +35,9 @@ type ErrorGroupText struct {
 	// The first of these jobs.
 	Sample string `protobuf:"bytes,3,opt,name=sample,proto3" json:"sample,omitempty"`
 	// What people noted about it.
-	Note          string `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	Note string `protobuf:"bytes,4,opt,name=note,proto3" json:"note,omitempty"`
+	// The corvo.v1.FailureKind of the errors.
+	Kind          uint32 `protobuf:"varint,5,opt,name=kind,proto3" json:"kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -98,16 +100,24 @@ func (x *ErrorGroupText) GetNote() string {
 	return ""
 }
 
+func (x *ErrorGroupText) GetKind() uint32 {
+	if x != nil {
+		return x.Kind
+	}
+	return 0
+}
+
 var File_corvo_internal_v1_stats_proto protoreflect.FileDescriptor
 
 const file_corvo_internal_v1_stats_proto_rawDesc = "" +
 	"\n" +
-	"\x1dcorvo/internal/v1/stats.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"p\n" +
+	"\x1dcorvo/internal/v1/stats.proto\x12\x11corvo.internal.v1\x1a\x1ecorvo/options/v1/options.proto\"\x84\x01\n" +
 	"\x0eErrorGroupText\x12\x14\n" +
 	"\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n" +
 	"\x05words\x18\x02 \x01(\tR\x05words\x12\x16\n" +
 	"\x06sample\x18\x03 \x01(\tR\x06sample\x12\x12\n" +
-	"\x04note\x18\x04 \x01(\tR\x04note:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
+	"\x04note\x18\x04 \x01(\tR\x04note\x12\x12\n" +
+	"\x04kind\x18\x05 \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\b\x01B5Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3"
 
 var (
 	file_corvo_internal_v1_stats_proto_rawDescOnce sync.Once

@@ -23,12 +23,13 @@ class JobDocument(_message.Message):
     ITERATIONS_KEPT_FIELD_NUMBER: _ClassVar[int]
     ITERATIONS_TOTAL_FIELD_NUMBER: _ClassVar[int]
     ITERATION_BYTES_FIELD_NUMBER: _ClassVar[int]
-    ATTEMPT_DEADLINE_MS_FIELD_NUMBER: _ClassVar[int]
     REVISION_NOTE_FIELD_NUMBER: _ClassVar[int]
     REVISIONS_FIELD_NUMBER: _ClassVar[int]
     LEASE_LOST_FIELD_NUMBER: _ClassVar[int]
     RELEASES_FIELD_NUMBER: _ClassVar[int]
     RELEASE_REASON_FIELD_NUMBER: _ClassVar[int]
+    CANCEL_CAUSE_FIELD_NUMBER: _ClassVar[int]
+    RESULT_ERROR_FIELD_NUMBER: _ClassVar[int]
     PARENT_STEP_FIELD_NUMBER: _ClassVar[int]
     DETACHED_FIELD_NUMBER: _ClassVar[int]
     HOLDS_FIELD_NUMBER: _ClassVar[int]
@@ -58,12 +59,13 @@ class JobDocument(_message.Message):
     iterations_kept: int
     iterations_total: int
     iteration_bytes: int
-    attempt_deadline_ms: int
     revision_note: bytes
     revisions: int
     lease_lost: int
     releases: int
     release_reason: bytes
+    cancel_cause: int
+    result_error: bytes
     parent_step: bytes
     detached: int
     holds: bytes
@@ -80,7 +82,7 @@ class JobDocument(_message.Message):
     uncertain_before: int
     linger_ms: int
     late_ms: int
-    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., attempt_deadline_ms: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., approvals: _Optional[int] = ..., covered_by_approval: _Optional[int] = ..., failed_fence: _Optional[int] = ..., totals: _Optional[bytes] = ..., uncertain_before: _Optional[int] = ..., linger_ms: _Optional[int] = ..., late_ms: _Optional[int] = ...) -> None: ...
+    def __init__(self, checkpoint_json: _Optional[bytes] = ..., progress_json: _Optional[bytes] = ..., result_json: _Optional[bytes] = ..., failures: _Optional[_Iterable[_Union[JobFailure, _Mapping]]] = ..., failures_total: _Optional[int] = ..., artifacts: _Optional[_Iterable[bytes]] = ..., iteration: _Optional[int] = ..., agent_cost_nanos: _Optional[int] = ..., cost_nanos: _Optional[int] = ..., attempts_before: _Optional[int] = ..., iterations_kept: _Optional[int] = ..., iterations_total: _Optional[int] = ..., iteration_bytes: _Optional[int] = ..., revision_note: _Optional[bytes] = ..., revisions: _Optional[int] = ..., lease_lost: _Optional[int] = ..., releases: _Optional[int] = ..., release_reason: _Optional[bytes] = ..., cancel_cause: _Optional[int] = ..., result_error: _Optional[bytes] = ..., parent_step: _Optional[bytes] = ..., detached: _Optional[int] = ..., holds: _Optional[bytes] = ..., holds_total: _Optional[int] = ..., holds_index: _Optional[int] = ..., approved_step: _Optional[bytes] = ..., approved_nanos: _Optional[int] = ..., lineage: _Optional[bytes] = ..., exceeded_limits: _Optional[bytes] = ..., approvals: _Optional[int] = ..., covered_by_approval: _Optional[int] = ..., failed_fence: _Optional[int] = ..., totals: _Optional[bytes] = ..., uncertain_before: _Optional[int] = ..., linger_ms: _Optional[int] = ..., late_ms: _Optional[int] = ...) -> None: ...
 
 class StepCarryOver(_message.Message):
     __slots__ = ()
@@ -161,6 +163,7 @@ class JobFailure(_message.Message):
     WORKER_ID_FIELD_NUMBER: _ClassVar[int]
     STARTED_AT_MS_FIELD_NUMBER: _ClassVar[int]
     WORKER_VERSION_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
     attempt: int
     error: bytes
     backtrace: bytes
@@ -168,7 +171,28 @@ class JobFailure(_message.Message):
     worker_id: bytes
     started_at_ms: int
     worker_version: bytes
-    def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., started_at_ms: _Optional[int] = ..., worker_version: _Optional[bytes] = ...) -> None: ...
+    kind: int
+    def __init__(self, attempt: _Optional[int] = ..., error: _Optional[bytes] = ..., backtrace: _Optional[bytes] = ..., at_ms: _Optional[int] = ..., worker_id: _Optional[bytes] = ..., started_at_ms: _Optional[int] = ..., worker_version: _Optional[bytes] = ..., kind: _Optional[int] = ...) -> None: ...
+
+class RevokedLease(_message.Message):
+    __slots__ = ()
+    WORKER_ID_FIELD_NUMBER: _ClassVar[int]
+    SEQUENCE_FIELD_NUMBER: _ClassVar[int]
+    UNITS_FIELD_NUMBER: _ClassVar[int]
+    worker_id: bytes
+    sequence: float
+    units: _containers.RepeatedCompositeFieldContainer[HeldUnits]
+    def __init__(self, worker_id: _Optional[bytes] = ..., sequence: _Optional[float] = ..., units: _Optional[_Iterable[_Union[HeldUnits, _Mapping]]] = ...) -> None: ...
+
+class HeldUnits(_message.Message):
+    __slots__ = ()
+    LIMIT_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    COST_FIELD_NUMBER: _ClassVar[int]
+    limit: float
+    key: bytes
+    cost: int
+    def __init__(self, limit: _Optional[float] = ..., key: _Optional[bytes] = ..., cost: _Optional[int] = ...) -> None: ...
 
 class ArchivedJob(_message.Message):
     __slots__ = ()

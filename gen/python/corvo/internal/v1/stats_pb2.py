@@ -15,7 +15,7 @@ _sym_db = _symbol_database.Default()
 from corvo.options.v1 import options_pb2 as corvo_dot_options_dot_v1_dot_options__pb2
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1d\x63orvo/internal/v1/stats.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"p\n\x0e\x45rrorGroupText\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n\x05words\x18\x02 \x01(\tR\x05words\x12\x16\n\x06sample\x18\x03 \x01(\tR\x06sample\x12\x12\n\x04note\x18\x04 \x01(\tR\x04note:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x1d\x63orvo/internal/v1/stats.proto\x12\x11\x63orvo.internal.v1\x1a\x1e\x63orvo/options/v1/options.proto\"\x84\x01\n\x0e\x45rrorGroupText\x12\x14\n\x05queue\x18\x01 \x01(\tR\x05queue\x12\x14\n\x05words\x18\x02 \x01(\tR\x05words\x12\x16\n\x06sample\x18\x03 \x01(\tR\x06sample\x12\x12\n\x04note\x18\x04 \x01(\tR\x04note\x12\x12\n\x04kind\x18\x05 \x01(\rR\x04kind:\x06\x9a\xb5\x18\x02\x08\x01\x42\x35Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -25,6 +25,6 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['DESCRIPTOR']._serialized_options = b'Z3corvo.dev/corvo/gen/go/corvo/internal/v1;internalv1'
   _globals['_ERRORGROUPTEXT']._options = None
   _globals['_ERRORGROUPTEXT']._serialized_options = b'\232\265\030\002\010\001'
-  _globals['_ERRORGROUPTEXT']._serialized_start=84
-  _globals['_ERRORGROUPTEXT']._serialized_end=196
+  _globals['_ERRORGROUPTEXT']._serialized_start=85
+  _globals['_ERRORGROUPTEXT']._serialized_end=217
 # @@protoc_insertion_point(module_scope)

@@ -11,8 +11,10 @@ class ErrorGroupText(_message.Message):
     WORDS_FIELD_NUMBER: _ClassVar[int]
     SAMPLE_FIELD_NUMBER: _ClassVar[int]
     NOTE_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
     queue: str
     words: str
     sample: str
     note: str
-    def __init__(self, queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., note: _Optional[str] = ...) -> None: ...
+    kind: int
+    def __init__(self, queue: _Optional[str] = ..., words: _Optional[str] = ..., sample: _Optional[str] = ..., note: _Optional[str] = ..., kind: _Optional[int] = ...) -> None: ...

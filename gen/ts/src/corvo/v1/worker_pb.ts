@@ -44,8 +44,8 @@ export type AgentConfig = Message<"corvo.v1.AgentConfig"> & {
   maxCostUsd: number;
 
   /**
-   * How long one iteration may run after it was fetched, for example `90s` or `2m`. An iteration that takes longer
-   * counts as a failed attempt, even if the worker sends heartbeats. By default there is no time limit.
+   * How long one iteration may run after it was fetched, for example `90s` or `2m`. It works like the job's
+   * `time_limit_ms`. By default there is no time limit.
    *
    * @generated from field: string iteration_timeout = 3;
    */
@@ -82,8 +82,8 @@ export type AgentState = Message<"corvo.v1.AgentState"> & {
   maxCostUsd: number;
 
   /**
-   * How long one iteration may run after it was fetched, for example `90s` or `2m`. An iteration that takes longer
-   * counts as a failed attempt, even if the worker sends heartbeats. By default there is no time limit.
+   * How long one iteration may run after it was fetched, for example `90s` or `2m`. It works like the job's
+   * `time_limit_ms`. By default there is no time limit.
    *
    * @generated from field: string iteration_timeout = 3;
    */
@@ -173,7 +173,8 @@ export type ChainStep = Message<"corvo.v1.ChainStep"> & {
 
   /**
    * The payload of the step's job, as a JSON object. Corvo adds `previous_job_id` and `previous_result` to it, or
-   * `failed_job_id`, `failed_step` and `error` for an `on_failure` job. Your own fields take precedence over the added
+   * `failed_job_id`, `failed_step` and `error` for an `on_failure` job. If the previous result could not be stored,
+   * `previous_result_error` says why, in place of `previous_result`. Your own fields take precedence over the added
    * fields. Corvo wraps a value that is not an object, so that `5` becomes `{"payload": 5}`. The REST API warns about
    * this wrapping in the `Corvo-Warning` header. The SDKs reject a value that is not an object.
    *
@@ -305,8 +306,8 @@ export type JobOptions = Message<"corvo.v1.JobOptions"> & {
   flow?: Flow | undefined;
 
   /**
-   * The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-   * this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
+   * The longest time in milliseconds that one attempt may run, up to a day. The worker is then asked to stop. A result
+   * still completes the job, until the attempt fails after the worker's `stop_grace_ms`. The default is no limit.
    *
    * @generated from field: int64 time_limit_ms = 135;
    */
@@ -634,8 +635,8 @@ export type EnqueueRequest = Message<"corvo.v1.EnqueueRequest"> & {
   flow?: Flow | undefined;
 
   /**
-   * The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-   * this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
+   * The longest time in milliseconds that one attempt may run, up to a day. The worker is then asked to stop. A result
+   * still completes the job, until the attempt fails after the worker's `stop_grace_ms`. The default is no limit.
    *
    * @generated from field: int64 time_limit_ms = 135;
    */
@@ -1074,7 +1075,7 @@ export type FetchRequest = Message<"corvo.v1.FetchRequest"> & {
 
   /**
    * How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
-   * The server then ends the lease, even if the worker renews it. The default is 30,000.
+   * The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
    *
    * @generated from field: optional uint32 stop_grace_ms = 115;
    */
@@ -1350,7 +1351,7 @@ export type FetchBatchRequest = Message<"corvo.v1.FetchBatchRequest"> & {
 
   /**
    * How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
-   * The server then ends the lease, even if the worker renews it. The default is 30,000.
+   * The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
    *
    * @generated from field: optional uint32 stop_grace_ms = 115;
    */
@@ -2135,9 +2136,9 @@ export type LifecycleStreamRequest = Message<"corvo.v1.LifecycleStreamRequest"> 
 
   /**
    * The last `lease_revision` that the server sent you, or 0 the first time. If you set this field, the server delays
-   * its response until it takes a job away from the worker `worker_id`, for example because the job was cancelled. If
-   * that does not happen within `wait_ms`, the server responds anyway. The frame must not acknowledge, fetch or enqueue
-   * jobs.
+   * its response until a heartbeat has news for the worker `worker_id`: a request to stop, a lost lease or changed
+   * steps. If that does not happen within `wait_ms`, the server responds anyway. The frame must not acknowledge, fetch
+   * or enqueue jobs.
    *
    * @generated from field: optional uint64 watch_leases = 112;
    */
@@ -2160,7 +2161,7 @@ export type LifecycleStreamRequest = Message<"corvo.v1.LifecycleStreamRequest"> 
 
   /**
    * How many milliseconds a handler gets to end after the server has asked it to stop, for example at its time limit.
-   * The server then ends the lease, even if the worker renews it. The default is 30,000.
+   * The server then ends the lease, even if the worker renews it. It requires `worker_id`. The default is 30,000.
    *
    * @generated from field: optional uint32 stop_grace_ms = 115;
    */
@@ -2562,8 +2563,8 @@ export type LifecycleEnqueueItem = Message<"corvo.v1.LifecycleEnqueueItem"> & {
   flow?: Flow | undefined;
 
   /**
-   * The longest time in milliseconds that one attempt may run, up to a day. Heartbeats do not extend the lease beyond
-   * this limit. An attempt that reaches it fails with the error `time limit exceeded`. The default is no limit.
+   * The longest time in milliseconds that one attempt may run, up to a day. The worker is then asked to stop. A result
+   * still completes the job, until the attempt fails after the worker's `stop_grace_ms`. The default is no limit.
    *
    * @generated from field: int64 time_limit_ms = 135;
    */
@@ -3495,7 +3496,7 @@ export const HeartbeatRequestSchema: GenMessage<HeartbeatRequest> = /*@__PURE__*
  */
 export type HeartbeatJobResponse = Message<"corvo.v1.HeartbeatJobResponse"> & {
   /**
-   * `ok` if the lease was extended, or `cancel` if the worker must stop running the job.
+   * `cancel` if the worker must stop running the job, and otherwise `ok`. See `stop` for whether it still has the lease.
    *
    * @generated from field: string status = 1;
    */
@@ -3503,7 +3504,7 @@ export type HeartbeatJobResponse = Message<"corvo.v1.HeartbeatJobResponse"> & {
 
   /**
    * Why the status is `cancel`: the job no longer exists (`not_found`), is no longer running (`not_active`), or is now
-   * leased to another worker (`stale_fence`).
+   * leased to another worker (`stale_fence`). It is empty at a time limit.
    *
    * @generated from field: string reason = 100;
    */
@@ -3519,7 +3520,8 @@ export type HeartbeatJobResponse = Message<"corvo.v1.HeartbeatJobResponse"> & {
 
   /**
    * The earliest time at which the extended lease can expire, according to the server's clock. Server downtime extends
-   * the lease further. This field is not set if a budget has held or cancelled the job.
+   * the lease further. This field is not set if the lease is lost, or if this heartbeat has exceeded a budget that stops
+   * the job.
    *
    * @generated from field: google.protobuf.Timestamp lease_expires_at = 102;
    */
@@ -3535,7 +3537,8 @@ export type HeartbeatJobResponse = Message<"corvo.v1.HeartbeatJobResponse"> & {
 
   /**
    * Set with the status `cancel` if the worker still has the lease. Ask the handler to stop, keep sending heartbeats,
-   * and report its outcome as usual. The server ends the lease at that report, or after `stop_grace_ms`.
+   * and report its outcome as usual. The server ends the lease at that report, even if it rejects the report, or after
+   * `stop_grace_ms`. Until then, the lease counts against the job's limits, and the job does not start again.
    *
    * @generated from field: corvo.v1.StopCause stop = 103;
    */

@@ -25,12 +25,14 @@ from .words_gen import (
     SequenceMode,
     HoldKind,
     LimitKeyState,
+    FailureKind,
     Overlap,
     CatchUp,
     StepKind,
     StepState,
     Backoff,
     EventType,
+    CancelCause,
     CancelStatus,
     Priority,
     OnExceed,
@@ -1956,8 +1958,8 @@ class ClientBase(Calls):
             job_id: The ID of the job. You can also identify the job by its key.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
-                that has just completed. If you list `active`, a running job is taken from its worker, and can
-                start again before its handler has stopped. The list can have at most 16 items.
+                that has just completed. If you list `active`, a running job's worker is asked to stop, and the
+                job starts again when that lease has ended. The list can have at most 16 items.
             as_new: Enqueues a finished job's payload and options as a new job, whose steps have new keys and
                 therefore act again. The old job then points to the new one, and cannot be retried any more. You
                 need the permission `jobs:approve`.
@@ -3630,8 +3632,8 @@ class SyncClientBase(SyncCalls):
             job_id: The ID of the job. You can also identify the job by its key.
             if_state: Retries the job only if it is in one of these states, and fails with `WRONG_STATE`
                 otherwise. For example, `scheduled` prevents a second click on "Send now" from repeating a job
-                that has just completed. If you list `active`, a running job is taken from its worker, and can
-                start again before its handler has stopped. The list can have at most 16 items.
+                that has just completed. If you list `active`, a running job's worker is asked to stop, and the
+                job starts again when that lease has ended. The list can have at most 16 items.
             as_new: Enqueues a finished job's payload and options as a new job, whose steps have new keys and
                 therefore act again. The old job then points to the new one, and cannot be retried any more. You
                 need the permission `jobs:approve`.

@@ -25,12 +25,14 @@ from .words_gen import (
     SequenceMode,
     HoldKind,
     LimitKeyState,
+    FailureKind,
     Overlap,
     CatchUp,
     StepKind,
     StepState,
     Backoff,
     EventType,
+    CancelCause,
     CancelStatus,
     Priority,
     OnExceed,
@@ -2263,9 +2265,8 @@ class AgentPosition:
             person approves it. None means no limit.
         max_cost_usd: The maximum total cost in US dollars. When the job exceeds this limit, it is held until
             a person approves it. None means no limit.
-        iteration_timeout: How long one iteration may run after it was fetched, for example `90s` or `2m`. An
-            iteration that takes longer counts as a failed attempt, even if the worker sends heartbeats. By
-            default there is no time limit.
+        iteration_timeout: How long one iteration may run after it was fetched, for example `90s` or `2m`. It
+            works like the job's `time_limit_ms`. By default there is no time limit.
         iteration: The number of the agent job's current iteration, starting at 1. It is not set for other
             jobs.
         total_cost_usd: The job's total cost so far, in US dollars.
@@ -3098,6 +3099,7 @@ class ErrorGroup:
         state: The group's state: `open`, `muted` or `resolved`. It is `regressed` if the error occurred
             again after the group was resolved.
         note: The note that an operator has added to the group, if any.
+        kind: What has caused the errors. Errors of different kinds never share a group.
     """
 
     id: str
@@ -3112,6 +3114,7 @@ class ErrorGroup:
     trend: list[int]
     state: str
     note: str | None
+    kind: FailureKind
 
 
 def decode_error_group(message: stats_pb2.ErrorGroup) -> ErrorGroup:
@@ -3128,6 +3131,7 @@ def decode_error_group(message: stats_pb2.ErrorGroup) -> ErrorGroup:
         trend=[item for item in message.trend],
         state=message.state,
         note=message.note or None,
+        kind=convert.enum_word(job_pb2.FailureKind, "FAILURE_KIND_", message.kind),
     )
 
 
@@ -3892,6 +3896,8 @@ class JobInfo(Generic[Result]):
         callback_of: If the job is a batch's callback, that batch and its job counts.
         result_error: Why the result of this completed job could not be stored, if it has none for that
             reason.
+        cancel_cause: Who or what has cancelled the job, if it is cancelled or is rolling back for that
+            reason.
         ending: The state that a workflow will have once its functions, children and undos have ended. It is
             set only from the moment that the workflow has begun to end.
         undo_count: How many undos the workflow has, including those that its completed children have handed
@@ -3957,6 +3963,7 @@ class JobInfo(Generic[Result]):
     idempotency_key: str | None
     callback_of: JobBatch | None
     result_error: str | None
+    cancel_cause: CancelCause
     ending: JobState
     undo_count: int
     undone_count: int
@@ -4047,6 +4054,7 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         idempotency_key=message.idempotency_key or None,
         callback_of=decode_job_batch(message.callback_of) if message.HasField("callback_of") else None,
         result_error=message.result_error or None,
+        cancel_cause=convert.enum_word(job_pb2.CancelCause, "CANCEL_CAUSE_", message.cancel_cause),
         ending=convert.enum_word(job_pb2.JobState, "JOB_STATE_", message.ending),
         undo_count=message.undo_count,
         undone_count=message.undone_count,
@@ -4070,6 +4078,7 @@ class JobError:
         worker_id: The ID of the worker that ran the attempt, if known.
         started_at: When the attempt started. It is not set if the job was not running when it failed.
         worker_version: The version of the application that ran the attempt, if its worker reported one.
+        kind: What has caused the failure.
     """
 
     id: int
@@ -4081,6 +4090,7 @@ class JobError:
     worker_id: str | None
     started_at: datetime | None
     worker_version: str | None
+    kind: FailureKind
 
 
 def decode_job_error(message: job_pb2.JobError) -> JobError:
@@ -4094,6 +4104,7 @@ def decode_job_error(message: job_pb2.JobError) -> JobError:
         worker_id=message.worker_id or None,
         started_at=message.started_at.ToDatetime(UTC) if message.HasField("started_at") else None,
         worker_version=message.worker_version or None,
+        kind=convert.enum_word(job_pb2.FailureKind, "FAILURE_KIND_", message.kind),
     )
 
 

@@ -6,9 +6,11 @@ from typing import Literal
 
 __all__ = [
     "Backoff",
+    "CancelCause",
     "CancelStatus",
     "CatchUp",
     "EventType",
+    "FailureKind",
     "HoldKind",
     "JobState",
     "Overlap",
@@ -19,7 +21,7 @@ __all__ = [
 ]
 """The types that `corvo` exports. The others are in `corvo.admin`."""
 
-WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling"]
+WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "throttled", "scheduled", "retry_backoff", "held", "running", "lease_waits_for_worker", "finished", "no_worker", "waits_for_jobs", "dependency_failed", "budget_spent", "held_by_policy", "guardrail", "expires", "no_leader", "held_back", "workers_busy", "limit", "sequence", "waits_for_step", "deadlock", "signal_taken", "cancelling", "handler_stopping"]
 """A reason why a job is not running. The description of each code says which fields of `ExplainReason` contain the
 details.
 """
@@ -35,6 +37,8 @@ HoldKind = Literal["operator", "handler", "policy", "max_iterations", "max_cost"
 """What has put a job on hold."""
 LimitKeyState = Literal["open", "full", "rate_limited", "paused"]
 """Whether a limit currently allows the jobs with a given key, such as a customer ID, to start."""
+FailureKind = Literal["handler", "lease_expired", "time_limit", "expired", "damaged", "dependency_missing", "rejected", "step_mistake", "rollback_blocked"]
+"""What has caused a failure. Decide by this kind, because the error's text is for people and can change."""
 Overlap = Literal["skip", "allow", "buffer_one", "cancel_previous"]
 """What a schedule does when a run is due but the job from its previous run has not finished."""
 CatchUp = Literal["last", "none", "all"]
@@ -55,6 +59,8 @@ EventType = Literal["enqueued", "started", "completed", "failed", "retried", "ca
 """The types of events. Events, filters and webhooks name a type in lower case and without the prefix, for example
 `queue_paused`.
 """
+CancelCause = Literal["request", "handler", "replaced", "budget", "parent", "deadlock"]
+"""Who or what has cancelled a job."""
 CancelStatus = Literal["cancelled", "cancelling"]
 """`cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without steps,
 `cancelling` means that the job is already cancelled and its worker has yet to find out. Without `force`, a job

@@ -34,9 +34,6 @@ export class JobDocumentReader extends Reader {
   iterationsKept = -0;
   iterationsTotal = -0;
   iterationBytes = -0;
-  attemptDeadlineMs = -0;
-  attemptDeadlineMsLo = -0;
-  attemptDeadlineMsHi = -0;
   revisionNoteStart = 0;
   revisionNoteEnd = 0;
   revisions = -0;
@@ -44,6 +41,9 @@ export class JobDocumentReader extends Reader {
   releases = -0;
   releaseReasonStart = 0;
   releaseReasonEnd = 0;
+  cancelCause = -0;
+  resultErrorStart = 0;
+  resultErrorEnd = 0;
   parentStepStart = 0;
   parentStepEnd = 0;
   detached = -0;
@@ -98,9 +98,6 @@ export class JobDocumentReader extends Reader {
     this.iterationsKept = 0;
     this.iterationsTotal = 0;
     this.iterationBytes = 0;
-    this.attemptDeadlineMs = 0;
-    this.attemptDeadlineMsLo = 0;
-    this.attemptDeadlineMsHi = 0;
     this.revisionNoteStart = 0;
     this.revisionNoteEnd = 0;
     this.revisions = 0;
@@ -108,6 +105,9 @@ export class JobDocumentReader extends Reader {
     this.releases = 0;
     this.releaseReasonStart = 0;
     this.releaseReasonEnd = 0;
+    this.cancelCause = 0;
+    this.resultErrorStart = 0;
+    this.resultErrorEnd = 0;
     this.parentStepStart = 0;
     this.parentStepEnd = 0;
     this.detached = 0;
@@ -384,25 +384,6 @@ export class JobDocumentReader extends Reader {
           }
           break;
         }
-        case 27: {
-          if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 256) !== 0) this.hasUnknown = true;
-          seen |= 256;
-          const short = shortVarint(buf, pos, end);
-          if (short >= 0) {
-            pos += (short & 3) + 1;
-            this.attemptDeadlineMs = this.attemptDeadlineMsLo = short >> 2;
-            this.attemptDeadlineMsHi = 0;
-          } else {
-            this.pos = pos;
-            this.varint64();
-            this.attemptDeadlineMs = this.hi * 4294967296 + this.lo;
-            this.attemptDeadlineMsLo = this.lo;
-            this.attemptDeadlineMsHi = this.hi;
-            pos = this.pos;
-          }
-          break;
-        }
         case 28: {
           if ((tag & 7) !== 2) this.odd(tag, pos);
           let n = pos < end ? buf[pos] : 255;
@@ -423,8 +404,8 @@ export class JobDocumentReader extends Reader {
         }
         case 29: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 512) !== 0) this.hasUnknown = true;
-          seen |= 512;
+          if ((seen & 256) !== 0) this.hasUnknown = true;
+          seen |= 256;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -438,8 +419,8 @@ export class JobDocumentReader extends Reader {
         }
         case 31: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 1024) !== 0) this.hasUnknown = true;
-          seen |= 1024;
+          if ((seen & 512) !== 0) this.hasUnknown = true;
+          seen |= 512;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -453,8 +434,8 @@ export class JobDocumentReader extends Reader {
         }
         case 32: {
           if ((tag & 7) !== 0) this.odd(tag, pos);
-          if ((seen & 2048) !== 0) this.hasUnknown = true;
-          seen |= 2048;
+          if ((seen & 1024) !== 0) this.hasUnknown = true;
+          seen |= 1024;
           const b = pos < end ? buf[pos] : 255;
           if (b < 128) {
             pos++;
@@ -482,6 +463,39 @@ export class JobDocumentReader extends Reader {
           if (this.releaseReasonEnd !== 0) this.hasUnknown = true;
           this.releaseReasonStart = pos;
           this.releaseReasonEnd = pos += n;
+          break;
+        }
+        case 34: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 2048) !== 0) this.hasUnknown = true;
+          seen |= 2048;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.cancelCause = b;
+          } else {
+            this.pos = pos;
+            this.cancelCause = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
+        case 35: {
+          if ((tag & 7) !== 2) this.odd(tag, pos);
+          let n = pos < end ? buf[pos] : 255;
+          if (n < 128) pos++;
+          else if (pos + 1 < end && buf[pos + 1] < 128) {
+            n = (n & 127) | (buf[pos + 1] << 7);
+            pos += 2;
+          } else {
+            this.pos = pos;
+            n = this.varint32();
+            pos = this.pos;
+          }
+          if (n > end - pos) truncated(pos);
+          if (this.resultErrorEnd !== 0) this.hasUnknown = true;
+          this.resultErrorStart = pos;
+          this.resultErrorEnd = pos += n;
           break;
         }
         case 38: {
@@ -778,12 +792,13 @@ export const JobDocumentTag = {
   iterationsKept: 192,
   iterationsTotal: 200,
   iterationBytes: 208,
-  attemptDeadlineMs: 216,
   revisionNote: 226,
   revisions: 232,
   leaseLost: 248,
   releases: 256,
   releaseReason: 266,
+  cancelCause: 272,
+  resultError: 282,
   parentStep: 306,
   detached: 312,
   holds: 402,
@@ -817,12 +832,13 @@ export interface JobDocumentInit {
   iterationsKept?: number;
   iterationsTotal?: number;
   iterationBytes?: number;
-  attemptDeadlineMs?: number | bigint;
   revisionNote?: string | Uint8Array;
   revisions?: number;
   leaseLost?: number;
   releases?: number;
   releaseReason?: string | Uint8Array;
+  cancelCause?: number;
+  resultError?: string | Uint8Array;
   parentStep?: string | Uint8Array;
   detached?: number;
   holds?: string | Uint8Array;
@@ -863,12 +879,13 @@ export function encodeJobDocument(w: Writer, init: JobDocumentInit): void {
   if (init.iterationsKept !== undefined && init.iterationsKept !== 0) putUint32(w, 192, init.iterationsKept);
   if (init.iterationsTotal !== undefined && init.iterationsTotal !== 0) putUint32(w, 200, init.iterationsTotal);
   if (init.iterationBytes !== undefined && init.iterationBytes !== 0) putUint32(w, 208, init.iterationBytes);
-  if (init.attemptDeadlineMs !== undefined && init.attemptDeadlineMs != 0) putInt64OrBigInt(w, 216, init.attemptDeadlineMs);
   if (init.revisionNote !== undefined && init.revisionNote.length > 0) putStringOrBytes(w, 226, init.revisionNote);
   if (init.revisions !== undefined && init.revisions !== 0) putUint32(w, 232, init.revisions);
   if (init.leaseLost !== undefined && init.leaseLost !== 0) putUint32(w, 248, init.leaseLost);
   if (init.releases !== undefined && init.releases !== 0) putUint32(w, 256, init.releases);
   if (init.releaseReason !== undefined && init.releaseReason.length > 0) putStringOrBytes(w, 266, init.releaseReason);
+  if (init.cancelCause !== undefined && init.cancelCause !== 0) putUint32(w, 272, init.cancelCause);
+  if (init.resultError !== undefined && init.resultError.length > 0) putStringOrBytes(w, 282, init.resultError);
   if (init.parentStep !== undefined && init.parentStep.length > 0) putStringOrBytes(w, 306, init.parentStep);
   if (init.detached !== undefined && init.detached !== 0) putUint32(w, 312, init.detached);
   if (init.holds !== undefined && init.holds.length > 0) putStringOrBytes(w, 402, init.holds);
@@ -1136,6 +1153,7 @@ export class JobFailureReader extends Reader {
   startedAtMsHi = -0;
   workerVersionStart = 0;
   workerVersionEnd = 0;
+  kind = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -1157,6 +1175,7 @@ export class JobFailureReader extends Reader {
     this.startedAtMsHi = 0;
     this.workerVersionStart = 0;
     this.workerVersionEnd = 0;
+    this.kind = 0;
     let seen = 0;
     let pos = start;
     while (pos < end) {
@@ -1298,6 +1317,21 @@ export class JobFailureReader extends Reader {
           this.workerVersionEnd = pos += n;
           break;
         }
+        case 8: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 8) !== 0) this.hasUnknown = true;
+          seen |= 8;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.kind = b;
+          } else {
+            this.pos = pos;
+            this.kind = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -1315,6 +1349,7 @@ export const JobFailureTag = {
   workerId: 42,
   startedAtMs: 48,
   workerVersion: 58,
+  kind: 64,
 } as const;
 
 /** What `encodeJobFailure` writes. What is absent or zero is not written. */
@@ -1326,6 +1361,7 @@ export interface JobFailureInit {
   workerId?: string | Uint8Array;
   startedAtMs?: number | bigint;
   workerVersion?: string | Uint8Array;
+  kind?: number;
 }
 
 /** Writes the fields of corvo.internal.v1.JobFailure, without a length before them. */
@@ -1337,6 +1373,7 @@ export function encodeJobFailure(w: Writer, init: JobFailureInit): void {
   if (init.workerId !== undefined && init.workerId.length > 0) putStringOrBytes(w, 42, init.workerId);
   if (init.startedAtMs !== undefined && init.startedAtMs != 0) putInt64OrBigInt(w, 48, init.startedAtMs);
   if (init.workerVersion !== undefined && init.workerVersion.length > 0) putStringOrBytes(w, 58, init.workerVersion);
+  if (init.kind !== undefined && init.kind !== 0) putUint32(w, 64, init.kind);
 }
 
 /** Reads corvo.internal.v1.ArchivedJob. */

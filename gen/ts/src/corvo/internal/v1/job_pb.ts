@@ -15,7 +15,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/job.proto.
  */
 export const file_corvo_internal_v1_job: GenFile = /*@__PURE__*/
-  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIrkGCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIlChNhdHRlbXB0X2RlYWRsaW5lX21zGBsgASgEQgiKtRgEMgJtcxIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhMKC3BhcmVudF9zdGVwGCYgASgMEhAKCGRldGFjaGVkGCcgASgNEg0KBWhvbGRzGDIgASgMEhMKC2hvbGRzX3RvdGFsGDMgASgNEhMKC2hvbGRzX2luZGV4GDQgASgEEhUKDWFwcHJvdmVkX3N0ZXAYNSABKAwSFgoOYXBwcm92ZWRfbmFub3MYNiABKAQSDwoHbGluZWFnZRg3IAEoDBIXCg9leGNlZWRlZF9saW1pdHMYOCABKAwSEQoJYXBwcm92YWxzGDkgASgNEhsKE2NvdmVyZWRfYnlfYXBwcm92YWwYQSABKA0SFAoMZmFpbGVkX2ZlbmNlGEIgASgEEg4KBnRvdGFscxhDIAEoDBIZChB1bmNlcnRhaW5fYmVmb3JlGKUBIAEoDRIRCglsaW5nZXJfbXMYSyABKA0SDwoHbGF0ZV9tcxhMIAEoDToGmrUYAggBIkYKDVN0ZXBDYXJyeU92ZXISDAoEbmFtZRgBIAEoCRISCgpnZW5lcmF0aW9uGAIgASgNEhMKC2RlYWRsaW5lX21zGAMgASgBIpoBCg5BcmNoaXZlZFRvdGFscxIRCgluYW1lc3BhY2UYASABKAkSGAoQZGVzY2VuZGFudF9uYW5vcxgCIAEoARISCgppc191bmtub3duGAMgASgIEhQKDGhhc19hcHByb3ZhbBgEIAEoCBIYChBoYXNfaW50ZXJ2ZW50aW9uGAUgASgIEhcKD2hhc19pbmRlcGVuZGVudBgGIAEoCCIfCg9Db3ZlcmluZ0J1ZGdldHMSDAoEa2V5cxgBIAMoCSIpCghIb2xkTGlzdBIdCgVob2xkcxgBIAMoCzIOLmNvcnZvLnYxLkhvbGQiUgoHTGluZWFnZRIRCglhbmNlc3RvcnMYASADKAESDgoGcXVldWVzGAIgAygJEgwKBHRhZ3MYAyADKAkSFgoObWF4X2Nvc3RfbmFub3MYBCABKAEiswEKD0l0ZXJhdGlvblJlY29yZBIKCgJpZBgBIAEoDRIRCglpdGVyYXRpb24YAiABKA0SDgoGc3RhdHVzGAMgASgNEhcKD2NoZWNrcG9pbnRfanNvbhgEIAEoDBITCgtob2xkX3JlYXNvbhgFIAEoDBITCgtyZXN1bHRfanNvbhgGIAEoDBINCgV1c2FnZRgHIAEoDBIXCgVhdF9tcxgIIAEoBEIIirUYBDICbXM6Bpq1GAIIASKsAQoKSm9iRmFpbHVyZRIPCgdhdHRlbXB0GAEgASgNEg0KBWVycm9yGAIgASgMEhEKCWJhY2t0cmFjZRgDIAEoDBIXCgVhdF9tcxgEIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAUgASgMEh8KDXN0YXJ0ZWRfYXRfbXMYBiABKARCCIq1GAQyAm1zEhYKDndvcmtlcl92ZXJzaW9uGAcgASgMOgaatRgCCAEipgMKC0FyY2hpdmVkSm9iEgsKA3NlcRgBIAEoBBIcCgpjcmVhdGVkX21zGAIgASgEQgiKtRgEMgJtcxINCgVzdGF0ZRgDIAEoDRINCgVxdWV1ZRgEIAEoDBIPCgdyZXF1ZXN0GAUgASgMEhAKCGRvY3VtZW50GAYgASgMEg8KB2F0dGVtcHQYByABKA0SHAoKc3RhcnRlZF9tcxgIIAEoBEIIirUYBDICbXMSGgoIZW5kZWRfbXMYCSABKARCCIq1GAQyAm1zEhsKCWZhaWxlZF9tcxgKIAEoBEIIirUYBDICbXMSGwoJZXhwaXJlX21zGAsgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYDCABKAwSEAoIaG9zdG5hbWUYDSABKAwSDQoFZmVuY2UYDiABKAQSEwoLZW5kZWRfaW5kZXgYDyABKAQSEQoJbmFtZXNwYWNlGBAgASgMEhEKCWpvYl9mbGFncxgRIAEoDRIvCgdyZWNvcmRzGBQgAygLMh4uY29ydm8uaW50ZXJuYWwudjEuT3duZWRSZWNvcmQ6Bpq1GAIIASIsCgtPd25lZFJlY29yZBIMCgRraW5kGAEgASgNEg8KB2NvbnRlbnQYAiABKAwiLgoNUGF1c2VkUGF0dGVybhINCgVhY3RvchgBIAEoCRIOCgZyZWFzb24YAiABKAlCNVozY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by9pbnRlcm5hbC92MTtpbnRlcm5hbHYxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_hold]);
+  fileDesc("Chtjb3J2by9pbnRlcm5hbC92MS9qb2IucHJvdG8SEWNvcnZvLmludGVybmFsLnYxIr4GCgtKb2JEb2N1bWVudBIXCg9jaGVja3BvaW50X2pzb24YASABKAwSFQoNcHJvZ3Jlc3NfanNvbhgCIAEoDBITCgtyZXN1bHRfanNvbhgDIAEoDBIvCghmYWlsdXJlcxgFIAMoCzIdLmNvcnZvLmludGVybmFsLnYxLkpvYkZhaWx1cmUSFgoOZmFpbHVyZXNfdG90YWwYBiABKA0SEQoJYXJ0aWZhY3RzGAcgAygMEhEKCWl0ZXJhdGlvbhgUIAEoDRIYChBhZ2VudF9jb3N0X25hbm9zGBUgASgEEhIKCmNvc3RfbmFub3MYFiABKAQSFwoPYXR0ZW1wdHNfYmVmb3JlGBcgASgNEhcKD2l0ZXJhdGlvbnNfa2VwdBgYIAEoDRIYChBpdGVyYXRpb25zX3RvdGFsGBkgASgNEhcKD2l0ZXJhdGlvbl9ieXRlcxgaIAEoDRIVCg1yZXZpc2lvbl9ub3RlGBwgASgMEhEKCXJldmlzaW9ucxgdIAEoDRISCgpsZWFzZV9sb3N0GB8gASgNEhAKCHJlbGVhc2VzGCAgASgNEhYKDnJlbGVhc2VfcmVhc29uGCEgASgMEhQKDGNhbmNlbF9jYXVzZRgiIAEoDRIUCgxyZXN1bHRfZXJyb3IYIyABKAwSEwoLcGFyZW50X3N0ZXAYJiABKAwSEAoIZGV0YWNoZWQYJyABKA0SDQoFaG9sZHMYMiABKAwSEwoLaG9sZHNfdG90YWwYMyABKA0SEwoLaG9sZHNfaW5kZXgYNCABKAQSFQoNYXBwcm92ZWRfc3RlcBg1IAEoDBIWCg5hcHByb3ZlZF9uYW5vcxg2IAEoBBIPCgdsaW5lYWdlGDcgASgMEhcKD2V4Y2VlZGVkX2xpbWl0cxg4IAEoDBIRCglhcHByb3ZhbHMYOSABKA0SGwoTY292ZXJlZF9ieV9hcHByb3ZhbBhBIAEoDRIUCgxmYWlsZWRfZmVuY2UYQiABKAQSDgoGdG90YWxzGEMgASgMEhkKEHVuY2VydGFpbl9iZWZvcmUYpQEgASgNEhEKCWxpbmdlcl9tcxhLIAEoDRIPCgdsYXRlX21zGEwgASgNOgaatRgCCAEiRgoNU3RlcENhcnJ5T3ZlchIMCgRuYW1lGAEgASgJEhIKCmdlbmVyYXRpb24YAiABKA0SEwoLZGVhZGxpbmVfbXMYAyABKAEimgEKDkFyY2hpdmVkVG90YWxzEhEKCW5hbWVzcGFjZRgBIAEoCRIYChBkZXNjZW5kYW50X25hbm9zGAIgASgBEhIKCmlzX3Vua25vd24YAyABKAgSFAoMaGFzX2FwcHJvdmFsGAQgASgIEhgKEGhhc19pbnRlcnZlbnRpb24YBSABKAgSFwoPaGFzX2luZGVwZW5kZW50GAYgASgIIh8KD0NvdmVyaW5nQnVkZ2V0cxIMCgRrZXlzGAEgAygJIikKCEhvbGRMaXN0Eh0KBWhvbGRzGAEgAygLMg4uY29ydm8udjEuSG9sZCJSCgdMaW5lYWdlEhEKCWFuY2VzdG9ycxgBIAMoARIOCgZxdWV1ZXMYAiADKAkSDAoEdGFncxgDIAMoCRIWCg5tYXhfY29zdF9uYW5vcxgEIAEoASKzAQoPSXRlcmF0aW9uUmVjb3JkEgoKAmlkGAEgASgNEhEKCWl0ZXJhdGlvbhgCIAEoDRIOCgZzdGF0dXMYAyABKA0SFwoPY2hlY2twb2ludF9qc29uGAQgASgMEhMKC2hvbGRfcmVhc29uGAUgASgMEhMKC3Jlc3VsdF9qc29uGAYgASgMEg0KBXVzYWdlGAcgASgMEhcKBWF0X21zGAggASgEQgiKtRgEMgJtczoGmrUYAggBIroBCgpKb2JGYWlsdXJlEg8KB2F0dGVtcHQYASABKA0SDQoFZXJyb3IYAiABKAwSEQoJYmFja3RyYWNlGAMgASgMEhcKBWF0X21zGAQgASgEQgiKtRgEMgJtcxIRCgl3b3JrZXJfaWQYBSABKAwSHwoNc3RhcnRlZF9hdF9tcxgGIAEoBEIIirUYBDICbXMSFgoOd29ya2VyX3ZlcnNpb24YByABKAwSDAoEa2luZBgIIAEoDToGmrUYAggBImAKDFJldm9rZWRMZWFzZRIRCgl3b3JrZXJfaWQYASABKAwSEAoIc2VxdWVuY2UYAiABKAESKwoFdW5pdHMYAyADKAsyHC5jb3J2by5pbnRlcm5hbC52MS5IZWxkVW5pdHMiNQoJSGVsZFVuaXRzEg0KBWxpbWl0GAEgASgBEgsKA2tleRgCIAEoDBIMCgRjb3N0GAMgASgNIqYDCgtBcmNoaXZlZEpvYhILCgNzZXEYASABKAQSHAoKY3JlYXRlZF9tcxgCIAEoBEIIirUYBDICbXMSDQoFc3RhdGUYAyABKA0SDQoFcXVldWUYBCABKAwSDwoHcmVxdWVzdBgFIAEoDBIQCghkb2N1bWVudBgGIAEoDBIPCgdhdHRlbXB0GAcgASgNEhwKCnN0YXJ0ZWRfbXMYCCABKARCCIq1GAQyAm1zEhoKCGVuZGVkX21zGAkgASgEQgiKtRgEMgJtcxIbCglmYWlsZWRfbXMYCiABKARCCIq1GAQyAm1zEhsKCWV4cGlyZV9tcxgLIAEoBEIIirUYBDICbXMSEQoJd29ya2VyX2lkGAwgASgMEhAKCGhvc3RuYW1lGA0gASgMEg0KBWZlbmNlGA4gASgEEhMKC2VuZGVkX2luZGV4GA8gASgEEhEKCW5hbWVzcGFjZRgQIAEoDBIRCglqb2JfZmxhZ3MYESABKA0SLwoHcmVjb3JkcxgUIAMoCzIeLmNvcnZvLmludGVybmFsLnYxLk93bmVkUmVjb3JkOgaatRgCCAEiLAoLT3duZWRSZWNvcmQSDAoEa2luZBgBIAEoDRIPCgdjb250ZW50GAIgASgMIi4KDVBhdXNlZFBhdHRlcm4SDQoFYWN0b3IYASABKAkSDgoGcmVhc29uGAIgASgJQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options, file_corvo_v1_hold]);
 
 /**
  * Variable data of a job outside its table row. It is written anew with each change.
@@ -115,13 +115,6 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
   iterationBytes: number;
 
   /**
-   * The serving time at which the current attempt reaches its time limit, or 0 if it has none.
-   *
-   * @generated from field: uint64 attempt_deadline_ms = 27;
-   */
-  attemptDeadlineMs: bigint;
-
-  /**
    * Note of the last rejection or revision.
    *
    * @generated from field: bytes revision_note = 28;
@@ -155,6 +148,20 @@ export type JobDocument = Message<"corvo.internal.v1.JobDocument"> & {
    * @generated from field: bytes release_reason = 33;
    */
   releaseReason: Uint8Array;
+
+  /**
+   * The corvo.v1.CancelCause, from the moment that the job is cancelled until it runs again.
+   *
+   * @generated from field: uint32 cancel_cause = 34;
+   */
+  cancelCause: number;
+
+  /**
+   * Why the ack that completed the job had no result.
+   *
+   * @generated from field: bytes result_error = 35;
+   */
+  resultError: Uint8Array;
 
   /**
    * The name of the parent's step that enqueued this job.
@@ -575,6 +582,13 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
    * @generated from field: bytes worker_version = 7;
    */
   workerVersion: Uint8Array;
+
+  /**
+   * The corvo.v1.FailureKind.
+   *
+   * @generated from field: uint32 kind = 8;
+   */
+  kind: number;
 };
 
 /**
@@ -583,6 +597,76 @@ export type JobFailure = Message<"corvo.internal.v1.JobFailure"> & {
  */
 export const JobFailureSchema: GenMessage<JobFailure> = /*@__PURE__*/
   messageDesc(file_corvo_internal_v1_job, 7);
+
+/**
+ * What a lease keeps after its job has stopped being active. See `lifecycle/stopping.ts` in the engine.
+ *
+ * @generated from message corvo.internal.v1.RevokedLease
+ */
+export type RevokedLease = Message<"corvo.internal.v1.RevokedLease"> & {
+  /**
+   * The ID of the worker that holds the lease.
+   *
+   * @generated from field: bytes worker_id = 1;
+   */
+  workerId: Uint8Array;
+
+  /**
+   * The serial of the sequence whose next job waits for the lease, or 0.
+   *
+   * @generated from field: double sequence = 2;
+   */
+  sequence: number;
+
+  /**
+   * What the lease takes from limits.
+   *
+   * @generated from field: repeated corvo.internal.v1.HeldUnits units = 3;
+   */
+  units: HeldUnits[];
+};
+
+/**
+ * Describes the message corvo.internal.v1.RevokedLease.
+ * Use `create(RevokedLeaseSchema)` to create a new message.
+ */
+export const RevokedLeaseSchema: GenMessage<RevokedLease> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 8);
+
+/**
+ * The part of a concurrency limit that a lease uses.
+ *
+ * @generated from message corvo.internal.v1.HeldUnits
+ */
+export type HeldUnits = Message<"corvo.internal.v1.HeldUnits"> & {
+  /**
+   * The serial of the limit.
+   *
+   * @generated from field: double limit = 1;
+   */
+  limit: number;
+
+  /**
+   * The key within the limit.
+   *
+   * @generated from field: bytes key = 2;
+   */
+  key: Uint8Array;
+
+  /**
+   * The number of units.
+   *
+   * @generated from field: uint32 cost = 3;
+   */
+  cost: number;
+};
+
+/**
+ * Describes the message corvo.internal.v1.HeldUnits.
+ * Use `create(HeldUnitsSchema)` to create a new message.
+ */
+export const HeldUnitsSchema: GenMessage<HeldUnits> = /*@__PURE__*/
+  messageDesc(file_corvo_internal_v1_job, 9);
 
 /**
  * A finished job: one record of an archive segment.
@@ -722,7 +806,7 @@ export type ArchivedJob = Message<"corvo.internal.v1.ArchivedJob"> & {
  * Use `create(ArchivedJobSchema)` to create a new message.
  */
 export const ArchivedJobSchema: GenMessage<ArchivedJob> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 8);
+  messageDesc(file_corvo_internal_v1_job, 10);
 
 /**
  * A row of a feature's table that belongs to one job.
@@ -750,7 +834,7 @@ export type OwnedRecord = Message<"corvo.internal.v1.OwnedRecord"> & {
  * Use `create(OwnedRecordSchema)` to create a new message.
  */
 export const OwnedRecordSchema: GenMessage<OwnedRecord> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 9);
+  messageDesc(file_corvo_internal_v1_job, 11);
 
 /**
  * The details of a paused pattern of queues.
@@ -778,5 +862,5 @@ export type PausedPattern = Message<"corvo.internal.v1.PausedPattern"> & {
  * Use `create(PausedPatternSchema)` to create a new message.
  */
 export const PausedPatternSchema: GenMessage<PausedPattern> = /*@__PURE__*/
-  messageDesc(file_corvo_internal_v1_job, 10);
+  messageDesc(file_corvo_internal_v1_job, 12);
 

@@ -5,7 +5,7 @@
 /* eslint-disable */
 
 import type { Writer } from "../../fast/runtime.js";
-import { putStringOrBytes, Reader, truncated } from "../../fast/runtime.js";
+import { putStringOrBytes, putUint32, Reader, truncated } from "../../fast/runtime.js";
 
 
 /** Reads corvo.internal.v1.ErrorGroupText. */
@@ -18,6 +18,7 @@ export class ErrorGroupTextReader extends Reader {
   sampleEnd = 0;
   noteStart = 0;
   noteEnd = 0;
+  kind = -0;
 
   read(buf: Uint8Array, start = 0, end = buf.length): this {
     this.buf = buf;
@@ -32,6 +33,8 @@ export class ErrorGroupTextReader extends Reader {
     this.sampleEnd = 0;
     this.noteStart = 0;
     this.noteEnd = 0;
+    this.kind = 0;
+    let seen = 0;
     let pos = start;
     while (pos < end) {
       let tag = buf[pos++];
@@ -119,6 +122,21 @@ export class ErrorGroupTextReader extends Reader {
           this.noteEnd = pos += n;
           break;
         }
+        case 5: {
+          if ((tag & 7) !== 0) this.odd(tag, pos);
+          if ((seen & 1) !== 0) this.hasUnknown = true;
+          seen |= 1;
+          const b = pos < end ? buf[pos] : 255;
+          if (b < 128) {
+            pos++;
+            this.kind = b;
+          } else {
+            this.pos = pos;
+            this.kind = this.varint32();
+            pos = this.pos;
+          }
+          break;
+        }
         default:
           pos = this.unknown(tag, pos);
       }
@@ -133,6 +151,7 @@ export const ErrorGroupTextTag = {
   words: 18,
   sample: 26,
   note: 34,
+  kind: 40,
 } as const;
 
 /** What `encodeErrorGroupText` writes. What is absent or zero is not written. */
@@ -141,6 +160,7 @@ export interface ErrorGroupTextInit {
   words?: string | Uint8Array;
   sample?: string | Uint8Array;
   note?: string | Uint8Array;
+  kind?: number;
 }
 
 /** Writes the fields of corvo.internal.v1.ErrorGroupText, without a length before them. */
@@ -149,4 +169,5 @@ export function encodeErrorGroupText(w: Writer, init: ErrorGroupTextInit): void 
   if (init.words !== undefined && init.words.length > 0) putStringOrBytes(w, 18, init.words);
   if (init.sample !== undefined && init.sample.length > 0) putStringOrBytes(w, 26, init.sample);
   if (init.note !== undefined && init.note.length > 0) putStringOrBytes(w, 34, init.note);
+  if (init.kind !== undefined && init.kind !== 0) putUint32(w, 40, init.kind);
 }

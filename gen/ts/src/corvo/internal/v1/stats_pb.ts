@@ -13,7 +13,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/internal/v1/stats.proto.
  */
 export const file_corvo_internal_v1_stats: GenFile = /*@__PURE__*/
-  fileDesc("Ch1jb3J2by9pbnRlcm5hbC92MS9zdGF0cy5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEiVAoORXJyb3JHcm91cFRleHQSDQoFcXVldWUYASABKAkSDQoFd29yZHMYAiABKAkSDgoGc2FtcGxlGAMgASgJEgwKBG5vdGUYBCABKAk6Bpq1GAIIAUI1WjNjb3J2by5kZXYvY29ydm8vZ2VuL2dvL2NvcnZvL2ludGVybmFsL3YxO2ludGVybmFsdjFiBnByb3RvMw", [file_corvo_options_v1_options]);
+  fileDesc("Ch1jb3J2by9pbnRlcm5hbC92MS9zdGF0cy5wcm90bxIRY29ydm8uaW50ZXJuYWwudjEiYgoORXJyb3JHcm91cFRleHQSDQoFcXVldWUYASABKAkSDQoFd29yZHMYAiABKAkSDgoGc2FtcGxlGAMgASgJEgwKBG5vdGUYBCABKAkSDAoEa2luZBgFIAEoDToGmrUYAggBQjVaM2NvcnZvLmRldi9jb3J2by9nZW4vZ28vY29ydm8vaW50ZXJuYWwvdjE7aW50ZXJuYWx2MWIGcHJvdG8z", [file_corvo_options_v1_options]);
 
 /**
  * Text of an error group. Its numbers: failures, deaths, first (ms), last (ms), sequence and creation time of the last
@@ -49,6 +49,13 @@ export type ErrorGroupText = Message<"corvo.internal.v1.ErrorGroupText"> & {
    * @generated from field: string note = 4;
    */
   note: string;
+
+  /**
+   * The corvo.v1.FailureKind of the errors.
+   *
+   * @generated from field: uint32 kind = 5;
+   */
+  kind: number;
 };
 
 /**
