@@ -94,7 +94,7 @@ export const generatedCalls = {
   "access.setRateLimits": { method: namespace.NamespaceService.method.setNamespaceRateLimit, ...{"args":["namespace"],"fields":{"namespace":"name","readRps":"read_rps","readBurst":"read_burst","writeRps":"write_rps","writeBurst":"write_burst","keepOthers":"keep_others"}} },
   "search.countBy": { method: search.SearchService.method.countJobs, ...{"args":[],"fields":{"filter":"filter","by":"by","prefix":"prefix","limit":"limit"}} },
   "search.fulltext": { method: search.SearchService.method.searchFulltext, ...{"args":["text"],"fields":{"text":"q","limit":"limit"}} },
-  "search.preview": { method: bulk.BulkService.method.previewBulk, ...{"args":["action","filter"],"fields":{"action":"action","filter":"filter"}} },
+  "search.preview": { method: bulk.BulkService.method.previewBulk, ...{"args":["action","filter"],"fields":{"action":"action","filter":"filter","force":"force"}} },
   "search.task": { method: bulk.BulkService.method.getBulkTask, ...{"args":["taskId"],"fields":{"taskId":"id"},"result":"task"} },
   "search.tasks": { method: bulk.BulkService.method.listBulkTasks, ...{"args":[],"fields":{},"result":"tasks"} },
   "search.taskItems": { method: bulk.BulkService.method.listBulkItems, ...{"args":["taskId"],"fields":{"taskId":"id","outcome":"outcome"},"result":"items"} },

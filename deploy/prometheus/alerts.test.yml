@@ -315,6 +315,23 @@ tests:
           - { labels: '{alertname="CorvoQueueWithoutWorkers", queue="forgotten"}', value: 1 }
           - { labels: '{alertname="CorvoJobsWaitingTooLong", queue="slow"}', value: 1 }
 
+  - name: workflows are parked until someone retries them, while others only wait
+    interval: 1m
+    input_series:
+      - { series: 'up{job="corvo", instance="a"}', values: 1x20 }
+      - { series: 'corvo_cluster_has_leader{job="corvo", instance="a"}', values: 1x20 }
+      - { series: 'corvo_queue_jobs{job="corvo", instance="a", queue="orders", state="parked"}', values: 0 3x9 0x10 }
+      - { series: 'corvo_queue_jobs{job="corvo", instance="b", queue="orders", state="parked"}', values: 0 3x9 0x10 }
+      - { series: 'corvo_queue_jobs{job="corvo", instance="a", queue="trials", state="waiting"}', values: 50x20 }
+    promql_expr_test:
+      - eval_time: 5m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="CorvoJobsParked", queue="orders"}', value: 1 }
+      - eval_time: 15m
+        expr: *firing
+        exp_samples: []
+
   - name: jobs die in a small queue, and rarely in a busy one
     interval: 1m
     input_series:

@@ -550,6 +550,15 @@ type HoldInfo struct {
 	CreatedAt time.Time
 }
 
+// AwaitedStep is a step at which a workflow is waiting.
+type AwaitedStep struct {
+	// Name is the step's full name.
+	Name string
+
+	// WaitingFor is what the step is waiting for.
+	WaitingFor WaitKind
+}
+
 // Event is something that happened to a job, a queue or another object. An event with no fields set is a
 // keep-alive message.
 type Event struct {
@@ -913,9 +922,9 @@ type JobInfo struct {
 	// ParentStep is the name of the parent's step that enqueued this job and receives its result, if there is one.
 	ParentStep string
 
-	// Suspended is true while the job is waiting for its steps, such as a sleep or a child job, without occupying a
-	// worker.
-	Suspended bool
+	// Awaited is the step at which the workflow has been waiting longest. It is set only while the job waits
+	// without a worker.
+	Awaited *AwaitedStep
 
 	// Holds lists the job's holds, newest first, except that a question comes last. A finished job keeps the holds
 	// that still need a reviewer's approval, so that they apply again if you retry the job.
@@ -1062,6 +1071,15 @@ func decodeHoldInfo(message *corvov1.Hold) (value HoldInfo) {
 	value.Policy = message.GetPolicy()
 	value.AmountUSD = message.GetAmountUsd()
 	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
+	return value
+}
+
+func decodeAwaitedStep(message *corvov1.AwaitedStep) (value AwaitedStep) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.WaitingFor = WaitKind(convert.EnumWord("WAIT_KIND_", message.GetWaitingFor()))
 	return value
 }
 
@@ -1227,7 +1245,7 @@ func decodeJobInfo(message *corvov1.Job) (value JobInfo) {
 	value.TimeLimit = time.Duration(message.GetTimeLimitMs()) * time.Millisecond
 	value.StepCount = int(message.GetStepCount())
 	value.ParentStep = message.GetParentStep()
-	value.Suspended = message.GetSuspended()
+	value.Awaited = convert.DecodeIfSet(message.GetAwaited(), decodeAwaitedStep)
 	value.Holds = convert.MapList(message.GetHolds(), func(item *corvov1.Hold) HoldInfo { return decodeHoldInfo(item) })
 	value.IdempotencyKey = message.GetIdempotencyKey()
 	value.CallbackOf = convert.DecodeIfSet(message.GetCallbackOf(), decodeJobBatch)
@@ -1258,6 +1276,27 @@ func decodeJobError(message *corvov1.JobError) (value JobError) {
 	value.Kind = FailureKind(convert.EnumWord("FAILURE_KIND_", message.GetKind()))
 	return value
 }
+
+// WaitKind is what a workflow is waiting for at one step.
+type WaitKind string
+
+// The values of [WaitKind].
+const (
+	// The step is waiting for a signal.
+	WaitKindSignal WaitKind = "signal"
+
+	// The step is waiting only for time to pass.
+	WaitKindSleep WaitKind = "sleep"
+
+	// The step is waiting for a person to answer its question.
+	WaitKindQuestion WaitKind = "question"
+
+	// The step is waiting for its child job.
+	WaitKindChild WaitKind = "child"
+
+	// The step is waiting for the first of several child jobs and signals.
+	WaitKindRace WaitKind = "race"
+)
 
 // JobState is the state of a job.
 type JobState string

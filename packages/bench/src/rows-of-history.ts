@@ -21,7 +21,7 @@ const payload = payloadOf(200);
 /** Every condition of the dashboard's search box, with values that match many jobs, few jobs or none. */
 const conditions = [
   ...["", "queue:bench.h7", "queue:bench.h7*", "queue:bench.h7 state:completed", "state:completed", "state:dead"],
-  ...["state:held", "hold:budget", "suspended:true", "step:absent", "waiting_for:signal", "waiting>1h"],
+  ...["state:held", "hold:budget", "state:waiting", "step:absent", "waiting_for:signal", "waiting>1h"],
   ...["priority:normal", "priority:high", "id:job_0", "key:absent", "batch:absent", "chain:absent", "parent:absent"],
   ...["worker:absent", "error_group:absent", "group:absent", "sequence:absent", "limit:absent"],
   ...["limit:absent limit_key:absent", "agent:true", "attempt>=2", "age>6d", "age<1d"],

@@ -51,7 +51,6 @@ Conditions:
   queue:"pay*"         The queue is named pay*. In quotes, * is not a wildcard.
   state:dead,held      The job is in one of these states.
   hold:question,policy The job's first hold has one of these kinds.
-  suspended:true       The job is waiting for a step. Use false for other jobs.
   step:translate/*     The job is waiting at this step (see corvo job waiting-steps).
   waiting_for:signal   It waits for a signal, sleep, question, child or race.
   waiting>1h           It has been waiting at a step for more than an hour.

@@ -21,13 +21,13 @@ export const bulkActions: Readonly<Record<string, Verb>> = {
 
 /** For each bulk action, the values of `JobState` in which it can change any job. */
 export const bulkFits: Readonly<Record<string, readonly number[]>> = {
-  retry: [4, 5, 6, 7, 8],
-  delete: [1, 2, 3, 4, 5, 6, 7, 8],
-  cancel: [1, 2, 5, 8],
-  move: [1, 2, 3, 4, 5, 6, 7, 8],
+  retry: [4, 5, 6, 7, 8, 11],
+  delete: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11],
+  cancel: [1, 2, 5, 8, 9, 10, 11],
+  move: [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11],
   requeue: [6],
-  change_priority: [1, 8],
-  hold: [1, 2, 5, 8],
+  change_priority: [1, 8, 9],
+  hold: [1, 2, 5, 8, 9, 10],
   approve: [3],
   reject: [3],
 };
@@ -97,7 +97,7 @@ export function readBulkBlock(bytes: Uint8Array): {
 
 /**
  * Encodes the request that applies a bulk action to one job. `more` is the target queue of a move, the new priority,
- * or whether a cancellation is forced.
+ * or `force`, which has the same number in a cancellation and a deletion.
  */
 export function bulkRequestBody(createdMs: number, seq: number, more: string | boolean): Uint8Array {
   w.reset();

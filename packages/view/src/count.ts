@@ -39,7 +39,6 @@ function columnsOf(name: string): { sql: string; values: string[] } {
     group: "j.flow ->> '$.group'",
     sequence: "j.flow ->> '$.sequence.key'",
     hold_kind: "j.hold_kind",
-    suspended: "iif(j.awaited IS NULL, 'false', 'true')",
     waiting_step: "j.awaited",
     waiting_for: "j.awaited",
   };

@@ -88,6 +88,9 @@ export interface DocumentFacts {
   readonly hold: Buffer | null;
   /** The reported cost in US dollars. */
   readonly cost: number | null;
+  /** How many undos a workflow has, and how many of them are done. */
+  readonly undos: number | null;
+  readonly undone: number | null;
   /** Progress of an agent job. */
   readonly agent: Pick<AgentFacts, "iteration" | "totalCostUsd">;
 }
@@ -97,9 +100,10 @@ export function factsOfDocument(bytes: Buffer, start: number, end: number, queue
   const hold = d.holdsEnd === d.holdsStart ? null : Buffer.from(bytes.subarray(d.holdsStart, d.holdsEnd));
   const cost = d.costNanos === 0 ? null : d.costNanos / 1e9;
   const agent = { iteration: d.iteration, totalCostUsd: d.agentCostNanos / 1e9 };
+  const undos = { undos: d.undoCount || null, undone: d.undoneCount || null };
   if (d.failuresCount === 0) {
-    const isEmpty = hold === null && cost === null && d.iteration === 0;
-    return isEmpty ? noDocument : { ...noDocument, hold, cost, agent };
+    const isEmpty = hold === null && cost === null && d.iteration === 0 && d.undoCount === 0;
+    return isEmpty ? noDocument : { ...noDocument, hold, cost, agent, ...undos };
   }
   let errors = "";
   let last = "";
@@ -109,7 +113,7 @@ export function factsOfDocument(bytes: Buffer, start: number, end: number, queue
     if (i === d.failuresCount - 1) errors = last = error;
     else errors += errorSeparator + error;
   }
-  return { cause: errorCause(queue, errorWords(last)), errors, hold, cost, agent };
+  return { cause: errorCause(queue, errorWords(last)), errors, hold, cost, agent, ...undos };
 }
 
 export const noDocument: DocumentFacts = {
@@ -117,5 +121,7 @@ export const noDocument: DocumentFacts = {
   errors: null,
   hold: null,
   cost: null,
+  undos: null,
+  undone: null,
   agent: { iteration: 0, totalCostUsd: 0 },
 };

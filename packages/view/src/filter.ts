@@ -23,7 +23,6 @@ export interface JobFilter extends FlowFilter, WaitingFilter {
   states?: readonly string[];
   /** Only a job's first hold counts, so that approving the matches cannot end a hold of another kind. */
   holdKinds?: readonly string[];
-  suspended?: boolean;
   priority?: string;
   tags?: readonly (readonly [string, string])[];
   payloadContains?: string;
@@ -89,6 +88,9 @@ const stateNumbers = new Map([
   ["dead", 6],
   ["cancelled", 7],
   ["scheduled", 8],
+  ["waiting", 9],
+  ["rolling_back", 10],
+  ["parked", 11],
 ]);
 
 /** Chooses how to execute a filter, from the content of the view. Throws BadCondition. */
@@ -120,11 +122,11 @@ export function planFilter(
   return { ...plan, sources, known: count, scope: { queues: chosen ?? queues, states } };
 }
 
-/** Returns the states in which a job can match. Holds and suspension imply states that have an index. */
+/** Returns the states in which a job can match. Holds and awaited steps imply states that have an index. */
 function chosenStates(filter: JobFilter): number[] {
   const { states, holdKinds } = filter;
-  const suspended = filter.suspended || waitingCondition(filter) !== undefined;
-  const possible = holdKinds?.length ? ["held"] : suspended ? ["held", "scheduled"] : [...stateNumbers.keys()];
+  const awaitsStep = waitingCondition(filter) !== undefined;
+  const possible = holdKinds?.length ? ["held"] : awaitsStep ? ["held", "waiting"] : [...stateNumbers.keys()];
   return possible.filter((name) => !states?.length || states.includes(name)).map((name) => stateNumbers.get(name)!);
 }
 
@@ -220,7 +222,6 @@ function conditions(f: JobFilter): Condition[] {
   for (const value of wantedFlowValues(f)) found.push(pairCondition(flowPair(value)));
   if (f.holdKinds?.length)
     found.push({ sql: `j.hold_kind IN (${f.holdKinds.map(() => "?")})`, values: [...f.holdKinds] });
-  if (f.suspended !== undefined) add(f.suspended ? "j.awaited IS NOT NULL" : "j.awaited IS NULL");
   const waiting = waitingCondition(f);
   if (waiting !== undefined) found.push(waiting);
   if (f.agent) add("j.agent IS NOT NULL");

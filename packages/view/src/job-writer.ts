@@ -35,6 +35,8 @@ const columns = [
   "hold",
   "hold_kind",
   "awaited",
+  "undos",
+  "undone",
   "cost",
 ] as const;
 /** Columns that most jobs leave empty. Rows without them use a shorter statement, which saves a third of the time. */
@@ -57,6 +59,8 @@ const optionalColumns = new Set([
   "hold",
   "hold_kind",
   "awaited",
+  "undos",
+  "undone",
   "cost",
 ]);
 const plainColumns = columns.filter((name) => !optionalColumns.has(name));

@@ -5,7 +5,7 @@ import type BetterSqlite3 from "better-sqlite3";
 export type Db = BetterSqlite3.Database;
 
 /** Incremented with each change of the tables. A file of another version is rebuilt. */
-export const schemaVersion = 19;
+export const schemaVersion = 20;
 
 /**
  * The table `jobs` has one row per job in any state. `seq` is also the order of creation, and times are Unix
@@ -18,7 +18,8 @@ export const schemaVersion = 19;
 const tables = `
 CREATE TABLE facts(name TEXT PRIMARY KEY, value) WITHOUT ROWID;
 CREATE TABLE queues(serial INTEGER PRIMARY KEY, name TEXT NOT NULL, has_text_index INTEGER NOT NULL,
-  s1 INTEGER, s2 INTEGER, s3 INTEGER, s4 INTEGER, s5 INTEGER, s6 INTEGER, s7 INTEGER, s8 INTEGER);
+  s1 INTEGER, s2 INTEGER, s3 INTEGER, s4 INTEGER, s5 INTEGER, s6 INTEGER, s7 INTEGER, s8 INTEGER,
+  s9 INTEGER, s10 INTEGER, s11 INTEGER);
 CREATE TABLE jobs(
   seq INTEGER PRIMARY KEY,
   queue INTEGER NOT NULL,
@@ -51,6 +52,8 @@ CREATE TABLE jobs(
   hold BLOB,
   hold_kind TEXT,
   awaited TEXT,
+  undos INTEGER,
+  undone INTEGER,
   cost REAL
 );
 CREATE TABLE tags(pair TEXT NOT NULL, seq INTEGER NOT NULL, PRIMARY KEY(pair, seq)) WITHOUT ROWID;

@@ -212,7 +212,7 @@ export class Searcher {
       }
       const after = before === undefined ? undefined : { key: before, seq: before };
       const take = ({ job }: Visited): boolean =>
-        rows.push([job.seq, job.created, job.queue, job.state, job.holdKind, job.suspended]) <= max;
+        rows.push([job.seq, job.created, job.queue, job.state, job.holdKind]) <= max;
       const end = this.walk(plan, { after }, take, () => true);
       return {
         ...selectionOf(index, rows, max, this.names),

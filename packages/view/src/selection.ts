@@ -8,8 +8,8 @@ export interface Selection {
   seqs: Float64Array;
   created: Float64Array;
   states: Uint8Array;
-  /** The number of jobs for each queue, state, kind of first hold and suspension, the largest first. */
-  groups: [queue: string, state: number, count: number, holdKind: string, suspended: boolean][];
+  /** The number of jobs for each queue, state and kind of first hold, the largest first. */
+  groups: [queue: string, state: number, count: number, holdKind: string][];
   /** Whether there are more matching jobs than these. */
   cut: boolean;
   /** The jobs that the filter could not test, because their payloads are damaged. */
@@ -22,16 +22,9 @@ export interface Selection {
 export const damagedJobsMax = 100;
 
 /** The columns of a `SelectedRow`. */
-export const selectedColumns = "j.seq, j.created, j.queue, j.state, j.hold_kind, j.awaited IS NOT NULL";
+export const selectedColumns = "j.seq, j.created, j.queue, j.state, j.hold_kind";
 
-export type SelectedRow = [
-  seq: number,
-  created: number,
-  queue: number,
-  state: number,
-  holdKind: string | null,
-  suspended: 0 | 1,
-];
+export type SelectedRow = [seq: number, created: number, queue: number, state: number, holdKind: string | null];
 
 /** Makes a selection from up to `max` rows in any order. */
 export function selectionOf(
@@ -44,12 +37,12 @@ export function selectionOf(
   if (cut) rows.length = max;
   if (rows.some((row, i) => i > 0 && row[0] < rows[i - 1][0])) rows.sort((a, b) => a[0] - b[0]);
   const groups = new Map<number | string, Selection["groups"][number]>();
-  for (const [, , queue, state, holdKind, suspended] of rows) {
+  for (const [, , queue, state, holdKind] of rows) {
     // Most jobs get a numeric key, which is much faster.
-    const key = holdKind || suspended ? `${queue} ${holdKind} ${suspended}` : queue * 16 + state;
+    const key = holdKind ? `${queue} ${holdKind}` : queue * 16 + state;
     const group = groups.get(key);
     if (group) group[2]++;
-    else groups.set(key, [queueNames.get(queue) ?? "", state, 1, holdKind ?? "", suspended === 1]);
+    else groups.set(key, [queueNames.get(queue) ?? "", state, 1, holdKind ?? ""]);
   }
   return {
     index,
@@ -71,9 +64,9 @@ export function joinedSelection(parts: readonly Selection[]): Selection {
   for (const part of parts) {
     at -= part.seqs.length;
     for (const name of ["seqs", "created", "states"] as const) all[name].set(part[name], at);
-    for (const [queue, state, count, ...cause] of part.groups) {
-      const key = `${state} ${cause} ${queue}`;
-      groups.set(key, [queue, state, count + (groups.get(key)?.[2] ?? 0), ...cause]);
+    for (const [queue, state, count, holdKind] of part.groups) {
+      const key = `${state} ${holdKind} ${queue}`;
+      groups.set(key, [queue, state, count + (groups.get(key)?.[2] ?? 0), holdKind]);
     }
   }
   const damagedJobIds = parts.flatMap((part) => part.damagedJobIds ?? []).slice(0, damagedJobsMax);

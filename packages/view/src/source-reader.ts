@@ -14,7 +14,6 @@ export interface Candidate extends PayloadLocation, Position {
   queue: number;
   state: number;
   holdKind: string | null;
-  suspended: 0 | 1;
   /** If true, this is not a job. It only says that the source has no more rows up to and including this position. */
   isProgress?: boolean;
 }
@@ -33,7 +32,7 @@ export interface ReadOptions {
 const sortedAtOnce = 5000;
 
 const noJob = { created: 0, segment: 0, position: 0, reference: null, queue: 0, state: 0, holdKind: null };
-const progress = (key: number, seq: number): Candidate => ({ ...noJob, suspended: 0, key, seq, isProgress: true });
+const progress = (key: number, seq: number): Candidate => ({ ...noJob, key, seq, isProgress: true });
 
 export class SourceReader {
   private readonly sort: string;
@@ -157,7 +156,7 @@ export class SourceReader {
     const between = `(${key}, j.seq) ${later} (@afterKey, @afterSeq) AND (${key}, j.seq) ${earlier} (@key, @seq)`;
     const tail =
       sort === "seq" ? `ORDER BY ${source.seq} ${order}` : `AND ${between} ORDER BY ${key} ${order}, j.seq ${order}`;
-    const what = `${payloadColumns}, j.queue, j.state, j.hold_kind AS holdKind, j.awaited IS NOT NULL AS suspended, ${key} AS key`;
+    const what = `${payloadColumns}, j.queue, j.state, j.hold_kind AS holdKind, ${key} AS key`;
     const { sql, values } = select(what, source, this.plan.rest);
     const statement = this.db.prepare(`${sql} ${tail} LIMIT ${limit}`);
     const { key: afterKey, seq: afterSeq } = after ?? { key: -sign * Infinity, seq: 0 };

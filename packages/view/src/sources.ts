@@ -59,7 +59,7 @@ const fewQueues = 64;
 /** SQLite checks no time limit while it intersects the jobs of the terms, so it gets at most this many. */
 const termsMax = 12;
 const finishedStates: readonly number[] = [JobState.completed, JobState.dead, JobState.cancelled];
-const allStates = [1, 2, 3, 4, 5, 6, 7, 8];
+const allStates = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11];
 
 export function countJobs(queues: readonly QueueFacts[], states: readonly number[]): number {
   return queues.reduce((sum, { counts }) => states.reduce((part, state) => part + counts[state], sum), 0);

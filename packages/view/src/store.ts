@@ -87,7 +87,7 @@ export class ViewStore {
     this.dropJob = db.prepare("DELETE FROM jobs WHERE seq = ?");
     this.rareOf = db.prepare(`SELECT ${rareColumns} FROM jobs WHERE seq = ?`);
     this.hasLaterRecord = db.prepare("SELECT 1 FROM jobs WHERE seq = ? AND (segment, position) > (?, ?)").pluck();
-    this.putQueue = db.prepare("INSERT OR REPLACE INTO queues VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
+    this.putQueue = db.prepare("INSERT OR REPLACE INTO queues VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)");
     this.putFact = db.prepare("INSERT OR REPLACE INTO facts VALUES(?, ?)");
     for (const row of db.prepare("SELECT serial, name FROM queues").all() as { serial: number; name: string }[])
       this.names.set(row.serial, row.name);
@@ -231,10 +231,10 @@ export class ViewStore {
   private queue(bytes: Buffer, f64: Float64Array, i32: Int32Array, at: number): void {
     const d = (at >> 3) + 1;
     const serial = f64[d];
-    const w = (d + 9) << 1;
+    const w = (d + 12) << 1;
     const name = bytes.toString("utf8", at + queueFixedBytes, at + queueFixedBytes + i32[w]);
     const hasTextIndex = i32[w + 1];
-    this.putQueue.run(serial, name, hasTextIndex, ...f64.subarray(d + 1, d + 9));
+    this.putQueue.run(serial, name, hasTextIndex, ...f64.subarray(d + 1, d + 12));
     this.names.set(serial, name);
     this.text.set(serial, hasTextIndex === 1);
   }
@@ -347,7 +347,7 @@ export class ViewStore {
     const times = [scheduled || null, started, completed, failed || null, expires || null];
     const rare = [worker, unique_key, idempotency_key, parent, chain, chainStep, batch, agent, flow, tags];
     const holdKind = state === JobState.held ? d.hold && firstHoldKind(d.hold) : null;
-    const outcome = [d.cause, d.errors, d.hold, holdKind, row.awaited, d.cost];
+    const outcome = [d.cause, d.errors, d.hold, holdKind, row.awaited, d.undos, d.undone, d.cost];
     this.jobs.put([...head, ...times, epoch, segment, position, q.reference, ...rare, ...outcome]);
     if (entered)
       for (const pair of pairsOfJob({ unique_key, idempotency_key, parent, chain, batch, agent, flow, tags }))

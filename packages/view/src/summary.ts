@@ -8,10 +8,11 @@ import { firstLine, formatJobId } from "@corvo/protocol";
 import { agentFacts } from "./agent.js";
 import { errorSeparator } from "./facts.js";
 import { flowMessage } from "./flow.js";
+import { longestAwaited } from "./waiting.js";
 
 /** The columns of a `SummaryRow`. */
 export const summaryColumns =
-  "seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, cause, substr(errors, 1, 256) AS error, hold, awaited IS NOT NULL AS suspended, cost";
+  "seq, queue, state, priority, attempt, max_retries, created, scheduled, started, completed, failed, worker, unique_key, parent, chain, chain_step, batch, agent, flow, tags, cause, substr(errors, 1, 256) AS error, hold, awaited, undos, undone, cost";
 
 export interface SummaryRow {
   seq: number;
@@ -38,7 +39,9 @@ export interface SummaryRow {
   /** The start of the last error. */
   error: string | null;
   hold: Uint8Array | null;
-  suspended: number;
+  awaited: string | null;
+  undos: number | null;
+  undone: number | null;
   cost: number | null;
 }
 
@@ -67,7 +70,9 @@ export function summaryOf(row: SummaryRow, queue: string, payloadJson: string) {
     errorGroup: row.cause ?? "",
     lastError: firstLine((row.error ?? "").split(errorSeparator, 1)[0]),
     ...holdFacts(row),
-    suspended: row.suspended === 1,
+    awaited: longestAwaited(row.awaited),
+    undoCount: row.undos ?? 0,
+    undoneCount: row.undone ?? 0,
     costUsd: row.cost ?? 0,
     agent: row.agent === null ? undefined : agentFacts(row.agent),
     flow: row.flow === null ? undefined : flowMessage(row.flow),

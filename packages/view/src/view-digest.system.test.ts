@@ -56,11 +56,24 @@ test.each([
           )
           .all(queue.name);
         const counted = Object.fromEntries((rows as { state: number; n: number }[]).map(({ state, n }) => [state, n]));
-        const { pending, active, held, completed, retrying, dead, cancelled, scheduled } = queue;
-        const kept = [pending, active, held, completed, retrying, dead, cancelled, scheduled];
+        const { pending, active, held, completed, retrying, dead, cancelled, scheduled, waiting, rollingBack, parked } =
+          queue;
+        const kept = [
+          pending,
+          active,
+          held,
+          completed,
+          retrying,
+          dead,
+          cancelled,
+          scheduled,
+          waiting,
+          rollingBack,
+          parked,
+        ];
         expect(kept.map((_, i) => counted[i + 1] ?? 0)).toEqual(kept);
         // Searches take their totals from these, and skip a state that has none.
-        const stored = db.prepare("SELECT s1, s2, s3, s4, s5, s6, s7, s8 FROM queues WHERE name = ?");
+        const stored = db.prepare("SELECT s1, s2, s3, s4, s5, s6, s7, s8, s9, s10, s11 FROM queues WHERE name = ?");
         expect(stored.raw().get(queue.name)).toEqual(kept);
       }
     }

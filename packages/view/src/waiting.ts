@@ -1,7 +1,8 @@
-// Searches the steps at which suspended jobs are waiting. The column `awaited` has them as a JSON list of the engine's
+// Searches the steps at which workflows are waiting. The column `awaited` has them as a JSON list of the engine's
 // `SearchableStep`, and is null for every other job.
 
 import type { SearchableStep } from "@corvo/engine";
+import { WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
 import type { Condition } from "./jq.js";
 
 /** Conditions that one and the same step of a job must meet. */
@@ -34,4 +35,12 @@ export function waitingCondition(f: WaitingFilter): Condition | undefined {
 export function waitingValues(field: string, awaited: string | null): Iterable<string> {
   const steps = JSON.parse(awaited ?? "[]") as SearchableStep[];
   return new Set(steps.map(([, pattern, kind]) => (field === "waiting_step" ? pattern : kind)));
+}
+
+/** Returns the step at which a job has been waiting longest, which is the first in its list. */
+export function longestAwaited(awaited: string | null): { name: string; waitingFor: WaitKind } | undefined {
+  const step = (JSON.parse(awaited ?? "[]") as SearchableStep[]).at(0);
+  if (step === undefined) return undefined;
+  const [name, , kind] = step;
+  return { name, waitingFor: WaitKind[kind.toUpperCase() as keyof typeof WaitKind] };
 }

@@ -198,9 +198,9 @@ type ListWaitingStepsOptions struct {
 	Limit int
 }
 
-// WaitingSteps lists the steps at which suspended jobs are waiting, with the number of jobs and how long they
-// have waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
-// each of them. This method does not need the search index.
+// WaitingSteps lists the steps at which workflows are waiting, with the number of jobs and how long they have
+// waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for each
+// of them. This method does not need the search index.
 func (c *Client) WaitingSteps(ctx context.Context, o ListWaitingStepsOptions) (WaitingSteps, error) {
 	check, request := new(convert.Check), new(corvov1.ListWaitingStepsRequest)
 	request.Queue = check.Queue(o.Queue)
@@ -1145,10 +1145,9 @@ type CountJobsOptions struct {
 	Filter *JobFilter
 
 	// By lists the fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-	// `sequence`, `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field
-	// is counted separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at
-	// several of them counts once for each. If you omit this list, you get only the total. The list can have at
-	// most 8 items.
+	// `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+	// separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them
+	// counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
 	By []string
 
 	// Prefix counts only the field values that start with this text, which is useful for autocomplete.
@@ -1192,6 +1191,12 @@ func (g *Search) Fulltext(ctx context.Context, text string, o FulltextOptions) (
 	return decodeTextMatches(response), err
 }
 
+// PreviewBulkOptions holds the options of [Search.Preview].
+type PreviewBulkOptions struct {
+	// Force previews the action as `Bulk` performs it with `Force`.
+	Force bool
+}
+
 // Preview shows which jobs a bulk action would affect, without changing them. The response includes a token,
 // valid for 15 minutes, that you can pass to `Bulk` to act on exactly those jobs.
 //
@@ -1200,10 +1205,11 @@ func (g *Search) Fulltext(ctx context.Context, text string, o FulltextOptions) (
 //
 // filter: Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty
 // conditions are rejected. To select every job, set `attempt_min` to 0.
-func (g *Search) Preview(ctx context.Context, action BulkAction, filter JobFilter) (BulkPreview, error) {
+func (g *Search) Preview(ctx context.Context, action BulkAction, filter JobFilter, o PreviewBulkOptions) (BulkPreview, error) {
 	check, request := new(convert.Check), new(corvov1.PreviewBulkRequest)
 	request.Action = string(convert.CheckedWord(check, "action", action, "retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"))
 	request.Filter = encodeJobFilter(check, filter)
+	request.Force = o.Force
 	response, err := checkedCall(ctx, g.c, check, g.c.rpc.bulk.PreviewBulk, request)
 	return decodeBulkPreview(response), err
 }
@@ -1231,8 +1237,8 @@ func (g *Search) Tasks(ctx context.Context) ([]BulkTask, error) {
 
 // ListBulkItemsOptions holds the options of [Search.TaskItems].
 type ListBulkItemsOptions struct {
-	// Outcome returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `needs_from_step`, `refused`
-	// or `waiting`. By default you get all jobs.
+	// Outcome returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or `waiting`. By
+	// default you get all jobs.
 	Outcome string
 }
 
@@ -1829,8 +1835,7 @@ type Explanation struct {
 	// Queue is the queue that the job belongs to.
 	Queue string
 
-	// State is the job's state: `Pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
-	// `cancelled`.
+	// State is the job's state, such as `Pending`, `waiting` or `dead`.
 	State corvo.JobState
 
 	// Summary is a human-readable explanation of the most important reason.
@@ -1956,9 +1961,7 @@ type QueueInfo struct {
 	// Dead is the number of dead jobs that are still stored.
 	Dead int64
 
-	// Scheduled is the number of jobs in the state `Scheduled`. This includes the jobs that are waiting for their
-	// scheduled time, which the `Delayed` field counts. It also includes jobs that are waiting for one of their
-	// steps, such as a sleep or a child job.
+	// Scheduled is the number of jobs that are waiting for their scheduled time.
 	Scheduled int64
 
 	// Retrying is the number of jobs that are waiting to be retried.
@@ -2013,12 +2016,14 @@ type QueueInfo struct {
 	// FinishedBytes is the disk space that finished jobs use on each node, in bytes.
 	FinishedBytes int64
 
-	// Suspended is the number of jobs that are suspended until a step finishes. Each of them also counts as
-	// `Scheduled` or `Held`.
-	Suspended int64
+	// Waiting is the number of workflows that are waiting for a step, such as a sleep, a signal or a child job.
+	Waiting int64
 
-	// Delayed is the number of `Scheduled` jobs that are waiting for their scheduled time, and are not suspended.
-	Delayed int64
+	// RollingBack is the number of workflows that are rolling back.
+	RollingBack int64
+
+	// Parked is the number of workflows that are waiting for a person to retry or cancel them.
+	Parked int64
 
 	// PausedByPattern is the paused pattern that matches the queue, if there is one. The queue stays paused until
 	// you resume that pattern.
@@ -2040,13 +2045,14 @@ type Retention struct {
 	MaxBytes int64
 }
 
-// WaitingSteps is the steps at which suspended jobs are waiting.
+// WaitingSteps is the steps at which workflows are waiting.
 type WaitingSteps struct {
 	// Steps lists the steps, starting with the one that has the most jobs.
 	Steps []WaitingStep
 
-	// Suspended is the number of suspended jobs. Each job counts once, even if its steps are not listed.
-	Suspended int64
+	// Jobs is the number of jobs that are waiting at a step, including those that a question holds. Each job counts
+	// once, even if its steps are not listed.
+	Jobs int64
 
 	// Omitted is the number of steps that were left out because of `limit`.
 	Omitted int
@@ -2064,7 +2070,7 @@ type WaitingStep struct {
 	Step string
 
 	// WaitingFor is what the step is waiting for.
-	WaitingFor WaitKind
+	WaitingFor corvo.WaitKind
 
 	// Jobs is the number of jobs that are waiting at the step.
 	Jobs int64
@@ -2106,7 +2112,7 @@ type QueueTotals struct {
 	// Held is the number of jobs that are held for approval.
 	Held int64
 
-	// Scheduled is the number of jobs in the state `Scheduled`.
+	// Scheduled is the number of jobs that are waiting for their scheduled time.
 	Scheduled int64
 
 	// Retrying is the number of jobs that are waiting to be retried.
@@ -2121,9 +2127,14 @@ type QueueTotals struct {
 	// Cancelled is the number of cancelled jobs that are still stored.
 	Cancelled int64
 
-	// Suspended is the number of jobs that are suspended until a step finishes. Each of them also counts as
-	// `Scheduled` or `Held`.
-	Suspended int64
+	// Waiting is the number of workflows that are waiting for a step, such as a sleep, a signal or a child job.
+	Waiting int64
+
+	// RollingBack is the number of workflows that are rolling back.
+	RollingBack int64
+
+	// Parked is the number of workflows that are waiting for a person to retry or cancel them.
+	Parked int64
 }
 
 // ResumeQueuesResult is the result of `ResumeQueues`.
@@ -2956,8 +2967,8 @@ type JobFilter struct {
 	// Queue matches jobs in this queue.
 	Queue *string
 
-	// States matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`,
-	// `completed`, `dead` or `cancelled`.
+	// States matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `waiting`,
+	// `rolling_back`, `parked`, `completed`, `dead` or `cancelled`.
 	States []corvo.JobState
 
 	// Priority matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`,
@@ -3069,22 +3080,19 @@ type JobFilter struct {
 	// 100 items.
 	HoldKind []corvo.HoldKind
 
-	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
-	Suspended *bool
-
-	// WaitingStep matches suspended jobs that are waiting at this step. Give the step's name, such as
-	// `translate/17`, or its pattern as `WaitingSteps` returns it, such as `translate/*`. If you set several
-	// conditions that start with `waiting`, one step must meet all of them.
+	// WaitingStep matches workflows that are waiting at this step. Give the step's name, such as `translate/17`, or
+	// its pattern as `WaitingSteps` returns it, such as `translate/*`. If you set several conditions that start
+	// with `waiting`, one step must meet all of them.
 	WaitingStep *string
 
-	// WaitingFor matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child`
-	// or `race`. The list can have at most 100 items.
-	WaitingFor []WaitKind
+	// WaitingFor matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child` or
+	// `race`. The list can have at most 100 items.
+	WaitingFor []corvo.WaitKind
 
-	// WaitingSinceAfter matches suspended jobs that are waiting at a step that started after this time.
+	// WaitingSinceAfter matches workflows that are waiting at a step that started after this time.
 	WaitingSinceAfter time.Time
 
-	// WaitingSinceBefore matches suspended jobs that are waiting at a step that started before this time.
+	// WaitingSinceBefore matches workflows that are waiting at a step that started before this time.
 	WaitingSinceBefore time.Time
 }
 
@@ -3363,8 +3371,16 @@ type FoundJob struct {
 	// held.
 	Holds []corvo.HoldInfo
 
-	// Suspended is true if the job is suspended until a step finishes. Its state is then `scheduled` or `held`.
-	Suspended bool
+	// Awaited is the step at which the workflow has been waiting longest. It is set only while the job waits
+	// without a worker.
+	Awaited *corvo.AwaitedStep
+
+	// UndoCount is how many undos the workflow has.
+	UndoCount int
+
+	// UndoneCount is how many of those undos have completed or were skipped. A finished job has rolled back if this
+	// is not 0 and equals `UndoCount`.
+	UndoneCount int
 }
 
 // BudgetInfo is a spending limit in US dollars, per day, per job or both.
@@ -3551,9 +3567,6 @@ type BulkGroup struct {
 	// first entry in its `holds`. An approval or rejection would apply to that hold. The field is empty unless the
 	// jobs are held.
 	HoldKind string
-
-	// Suspended is true if the jobs are suspended until a step finishes.
-	Suspended bool
 }
 
 // BulkTask is a bulk action that runs in the background.
@@ -3604,7 +3617,7 @@ type BulkTask struct {
 	// Spread is the period over which the task spreads its work. It is 0 if the task runs as fast as possible.
 	Spread time.Duration
 
-	// Force is true if a `cancel` action immediately stops jobs that have steps.
+	// Force is true if a `cancel` or `delete` action leaves the work of workflows in place.
 	Force bool
 }
 
@@ -3616,9 +3629,6 @@ type BulkItemOutcome struct {
 	// `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other value says why the
 	// job was skipped. `not_found` means that the job no longer exists, `wrong_state` that its state does not allow
 	// the action or that it changed after it was selected, and `refused` that the action failed with another error.
-	// `needs_from_step` means that you must choose where the job restarts, so retry it individually with
-	// `from_step` or `from_start`. This applies to a job with steps that has completed, has been rolled back, or
-	// has run steps to compensate for a failure or cancellation.
 	Outcome string
 }
 
@@ -3844,6 +3854,17 @@ type StatsPoint struct {
 	// Scheduled is the number of scheduled jobs at the start of the interval. It is set only if you request a
 	// single queue.
 	Scheduled int64
+
+	// Waiting is the number of waiting workflows at the start of the interval. It is set only if you request a
+	// single queue.
+	Waiting int64
+
+	// RollingBack is the number of workflows that were rolling back at that time. It is set only if you request a
+	// single queue.
+	RollingBack int64
+
+	// Parked is the number of parked workflows at that time. It is set only if you request a single queue.
+	Parked int64
 
 	// Wait lists a histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket.
 	// The response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
@@ -4318,8 +4339,9 @@ func decodeQueueInfo(message *corvov1.Queue) (value QueueInfo) {
 	value.TextIndex = message.GetTextIndex()
 	value.UnfinishedBytes = message.GetUnfinishedBytes()
 	value.FinishedBytes = message.GetFinishedBytes()
-	value.Suspended = message.GetSuspended()
-	value.Delayed = message.GetDelayed()
+	value.Waiting = message.GetWaiting()
+	value.RollingBack = message.GetRollingBack()
+	value.Parked = message.GetParked()
 	value.PausedByPattern = message.GetPausedByPattern()
 	return value
 }
@@ -4340,7 +4362,7 @@ func decodeWaitingSteps(message *corvov1.ListWaitingStepsResponse) (value Waitin
 		return value
 	}
 	value.Steps = convert.MapList(message.GetSteps(), func(item *corvov1.WaitingStep) WaitingStep { return decodeWaitingStep(item) })
-	value.Suspended = message.GetSuspended()
+	value.Jobs = message.GetJobs()
 	value.Omitted = int(message.GetOmitted())
 	return value
 }
@@ -4351,7 +4373,7 @@ func decodeWaitingStep(message *corvov1.WaitingStep) (value WaitingStep) {
 	}
 	value.Queue = message.GetQueue()
 	value.Step = message.GetStep()
-	value.WaitingFor = WaitKind(convert.EnumWord("WAIT_KIND_", message.GetWaitingFor()))
+	value.WaitingFor = corvo.WaitKind(convert.EnumWord("WAIT_KIND_", message.GetWaitingFor()))
 	value.Jobs = message.GetJobs()
 	value.LongestWait = time.Duration(message.GetLongestWaitMs()) * time.Millisecond
 	value.MedianWait = time.Duration(message.GetMedianWaitMs()) * time.Millisecond
@@ -4382,7 +4404,9 @@ func decodeQueueTotals(message *corvov1.CountQueuesResponse) (value QueueTotals)
 	value.Completed = message.GetCompleted()
 	value.Dead = message.GetDead()
 	value.Cancelled = message.GetCancelled()
-	value.Suspended = message.GetSuspended()
+	value.Waiting = message.GetWaiting()
+	value.RollingBack = message.GetRollingBack()
+	value.Parked = message.GetParked()
 	return value
 }
 
@@ -4842,9 +4866,8 @@ func encodeJobFilter(check *convert.Check, value JobFilter) *corvov1.SearchFilte
 	message.LimitName = convert.NotEmptyText(check, "limit_name", value.LimitName)
 	message.LimitKey = value.LimitKey
 	message.HoldKind = convert.MapList(convert.CheckedWords(check, "hold_kind", convert.NotEmptyList(check, "hold_kind", value.HoldKind), "operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"), func(item corvo.HoldKind) string { return string(item) })
-	message.Suspended = value.Suspended
 	message.WaitingStep = convert.NotEmptyText(check, "waiting_step", value.WaitingStep)
-	message.WaitingFor = convert.MapList(convert.CheckedWords(check, "waiting_for", convert.NotEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race"), func(item WaitKind) string { return string(item) })
+	message.WaitingFor = convert.MapList(convert.CheckedWords(check, "waiting_for", convert.NotEmptyList(check, "waiting_for", value.WaitingFor), "signal", "sleep", "question", "child", "race"), func(item corvo.WaitKind) string { return string(item) })
 	message.WaitingSinceAfter = convert.TimestampOf(value.WaitingSinceAfter)
 	message.WaitingSinceBefore = convert.TimestampOf(value.WaitingSinceBefore)
 	return message
@@ -5004,7 +5027,9 @@ func decodeFoundJob(message *corvov1.JobSummary) (value FoundJob) {
 	value.Agent = convert.DecodeIfSet(message.GetAgent(), decodeAgentPosition)
 	value.Flow = convert.DecodeIfSet(message.GetFlow(), decodeFlow)
 	value.Holds = convert.MapList(message.GetHolds(), func(item *corvov1.Hold) corvo.HoldInfo { return decodeHoldInfo(item) })
-	value.Suspended = message.GetSuspended()
+	value.Awaited = convert.DecodeIfSet(message.GetAwaited(), decodeAwaitedStep)
+	value.UndoCount = int(message.GetUndoCount())
+	value.UndoneCount = int(message.GetUndoneCount())
 	return value
 }
 
@@ -5063,6 +5088,15 @@ func decodeHoldInfo(message *corvov1.Hold) (value corvo.HoldInfo) {
 	value.Policy = message.GetPolicy()
 	value.AmountUSD = message.GetAmountUsd()
 	value.CreatedAt = convert.TimeOf(message.GetCreatedAt())
+	return value
+}
+
+func decodeAwaitedStep(message *corvov1.AwaitedStep) (value corvo.AwaitedStep) {
+	if message == nil {
+		return value
+	}
+	value.Name = message.GetName()
+	value.WaitingFor = corvo.WaitKind(convert.EnumWord("WAIT_KIND_", message.GetWaitingFor()))
 	return value
 }
 
@@ -5160,7 +5194,6 @@ func decodeBulkGroup(message *corvov1.BulkGroup) (value BulkGroup) {
 	value.State = corvo.JobState(message.GetState())
 	value.Count = message.GetCount()
 	value.HoldKind = message.GetHoldKind()
-	value.Suspended = message.GetSuspended()
 	return value
 }
 
@@ -5334,6 +5367,9 @@ func decodeStatsPoint(message *corvov1.StatsPoint) (value StatsPoint) {
 	value.Held = message.GetHeld()
 	value.Retrying = message.GetRetrying()
 	value.Scheduled = message.GetScheduled()
+	value.Waiting = message.GetWaiting()
+	value.RollingBack = message.GetRollingBack()
+	value.Parked = message.GetParked()
 	value.Wait = message.GetWait()
 	value.Run = message.GetRun()
 	return value
@@ -5665,27 +5701,6 @@ const (
 	// The handler of the job in `job_ids`, which can be this job, has been asked to stop and is still running on
 	// the worker in `workers`. Its lease ends at the time given in `until` at the latest.
 	WaitCodeHandlerStopping WaitCode = "handler_stopping"
-)
-
-// WaitKind is what a suspended job is waiting for at one step.
-type WaitKind string
-
-// The values of [WaitKind].
-const (
-	// The step is waiting for a signal.
-	WaitKindSignal WaitKind = "signal"
-
-	// The step is waiting only for time to pass.
-	WaitKindSleep WaitKind = "sleep"
-
-	// The step is waiting for a person to answer its question.
-	WaitKindQuestion WaitKind = "question"
-
-	// The step is waiting for its child job.
-	WaitKindChild WaitKind = "child"
-
-	// The step is waiting for the first of several other steps and signals.
-	WaitKindRace WaitKind = "race"
 )
 
 // LimitKeyState is whether a limit currently allows the jobs with a given key, such as a customer ID, to start.

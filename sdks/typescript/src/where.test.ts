@@ -19,9 +19,8 @@ test("a * in quotes is a part of the name of a queue", () => {
 
 test("a query can name every kind of hold, and can exclude suspended jobs", () => {
   const kinds = HoldKindSchema.values.slice(1).map(({ localName }) => localName.toLowerCase());
-  expect(whereFilter(`hold:${kinds} suspended:false`, 0)).toEqual({ hold_kind: kinds, suspended: false });
-  for (const query of ['hold:""', "hold:question,", "suspended:no"])
-    expect(() => whereFilter(query, 0)).toThrow(/empty|unknown/);
+  expect(whereFilter(`hold:${kinds} state:parked`, 0)).toEqual({ hold_kind: kinds, state: ["parked"] });
+  for (const query of ['hold:""', "hold:question,"]) expect(() => whereFilter(query, 0)).toThrow(/empty|unknown/);
 });
 
 test("the conditions on waiting steps keep a pattern's asterisk, and reject an unknown kind", () => {

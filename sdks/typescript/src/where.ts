@@ -18,7 +18,19 @@ export class WhereError extends Error {
   }
 }
 
-const states = ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"];
+const states = [
+  "pending",
+  "active",
+  "held",
+  "completed",
+  "retrying",
+  "dead",
+  "cancelled",
+  "scheduled",
+  "waiting",
+  "rolling_back",
+  "parked",
+];
 const priorities = ["critical", "high", "normal"];
 const waitKinds = ["signal", "sleep", "question", "child", "race"];
 const holdKinds = [
@@ -55,7 +67,6 @@ const names = [
   "queue",
   "state",
   "hold",
-  "suspended",
   "step",
   "waiting_for",
   "waiting",
@@ -157,9 +168,6 @@ function addTerm(
       "waiting_for",
       value.split(",").map((kind) => knownWord("kind of wait", kind, waitKinds)),
     );
-  } else if (name === "suspended") {
-    needSign(term, ":");
-    set("suspended", knownWord("value", value, ["true", "false"]) === "true");
   } else if (name === "agent") {
     needSign(term, ":");
     if (value !== "true") throw new WhereError(`agent:${value} is not supported`, "use agent:true to find agent jobs");

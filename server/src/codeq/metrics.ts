@@ -7,6 +7,7 @@ import { Counter, Gauge, Registry } from "prom-client";
 import { subscriptionIn, subscriptionPrefix, tenantPrefix } from "../features/subscriptions/store.js";
 import { Distribution, register } from "../monitoring/metrics/distribution.js";
 import type { LimitedOperation } from "./buckets.js";
+import { countsOf, type QueueCounts } from "./queue-counts.js";
 import { queueOf } from "./task.js";
 
 /** The task types ("commands") for which codeQ always reports metrics, even if they have no tasks. */
@@ -111,7 +112,7 @@ export class CodeqMetrics {
     for (const series of [this.depth, this.dead, this.expired, this.subscriptions]) series.reset();
     this.readTallies();
     for (const command of builtIn) {
-      this.addDepth(command, { pending: 0, scheduled: 0, retrying: 0, active: 0, dead: 0 });
+      this.addDepth(command, { ready: 0, delayed: 0, inProgress: 0, dlq: 0 });
       this.subscriptions.set({ command }, 0);
     }
     for (const engine of this.engines) await this.readQueues(engine, turn);
@@ -123,7 +124,7 @@ export class CodeqMetrics {
     for (const queue of engine.eachQueue()) {
       const command = this.labelOfQueue(queue.name);
       this.subscriptions.inc({ command }, ofAll.get(tenantPrefix(queue.name)) ?? 0);
-      this.addDepth(command, queue);
+      this.addDepth(command, countsOf(queue));
       const owner = engine.reads({ flags: 0, namespace: namespaceIn(queue.name) });
       const expired = owner.errorGroup(errorCause(queue.name, leaseExpiredError))?.failures ?? 0;
       if (expired > 0) this.expired.inc({ command }, expired);
@@ -179,12 +180,8 @@ export class CodeqMetrics {
     return this.labelOf(name.slice(name.indexOf("::") + 1).replace(/^:/, ""));
   }
 
-  private addDepth(
-    command: string,
-    queue: Record<"pending" | "scheduled" | "retrying" | "active" | "dead", number>,
-  ): void {
-    const { pending: ready, scheduled, retrying, active: in_progress, dead: dlq } = queue;
-    for (const [place, count] of Object.entries({ ready, delayed: scheduled + retrying, in_progress, dlq }))
+  private addDepth(command: string, { ready, delayed, inProgress, dlq }: QueueCounts): void {
+    for (const [place, count] of Object.entries({ ready, delayed, in_progress: inProgress, dlq }))
       this.depth.inc({ command, queue: place }, count);
     this.dead.inc({ command }, dlq);
   }

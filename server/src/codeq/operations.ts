@@ -2,7 +2,6 @@
 
 import { create } from "@bufbuild/protobuf";
 import type { HandlerContext, ServiceImpl } from "@connectrpc/connect";
-import type { QueueRecord } from "@corvo/engine";
 import type { OperationService } from "@corvo/gen/codeq/v1/operation_pb.js";
 import { DeleteJobRequestSchema, RetryJobRequestSchema } from "@corvo/gen/corvo/v1/job_pb.js";
 import { type JobSummary, SearchJobsRequestSchema, type SearchJobsResponse } from "@corvo/gen/corvo/v1/search_pb.js";
@@ -21,6 +20,7 @@ import { codeqCaller } from "./caller.js";
 import { invalidRequest, parseTime } from "./create.js";
 import type { CodeqDeps } from "./deps.js";
 import { taskIdOf } from "./ids.js";
+import { countsOf } from "./queue-counts.js";
 import { convertPriority, queueOf, taskMessage } from "./task.js";
 import { topicMethods } from "./topics.js";
 
@@ -28,7 +28,17 @@ const pageMax = 1000;
 const cleanupDefault = 1000;
 const cleanupMax = 10_000;
 const endedStates = ["completed", "dead", "cancelled"];
-const allStates = [...endedStates, "pending", "scheduled", "retrying", "active", "held"];
+const allStates = [
+  ...endedStates,
+  "pending",
+  "scheduled",
+  "retrying",
+  "active",
+  "held",
+  "waiting",
+  "rolling_back",
+  "parked",
+];
 
 /** Returns the administrative methods. They act only within the caller's tenant. */
 export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationService> => {
@@ -120,11 +130,6 @@ export const operationService = (deps: CodeqDeps): ServiceImpl<typeof OperationS
     },
   };
 };
-
-function countsOf(queue: QueueRecord): Record<"ready" | "delayed" | "inProgress" | "dlq", number> {
-  const { pending, scheduled, retrying, active, dead } = queue;
-  return { ready: pending, delayed: scheduled + retrying, inProgress: active, dlq: dead };
-}
 
 interface CleanupOptions {
   limit: number;

@@ -76,6 +76,9 @@ function statusOf(state: number): { status: string; lastKnownLocation: string } 
     case JobState.held:
       return { status: "PENDING", lastKnownLocation: "PENDING_LIST" };
     case JobState.active:
+    case JobState.waiting:
+    case JobState.rollingBack:
+    case JobState.parked:
       return { status: "IN_PROGRESS", lastKnownLocation: "INPROG_SET" };
     case JobState.completed:
       return { status: "COMPLETED", lastKnownLocation: "NONE" };

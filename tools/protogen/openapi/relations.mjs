@@ -73,7 +73,6 @@ const conditions = {
   ...every(moments, someTime),
   ...every("attempt_min attempt_max", someNumber),
   ...every("state hold_kind waiting_for", { type: "array", minItems: 1 }),
-  suspended: { type: "boolean" },
   tags: { type: "object", minProperties: 1 },
   ...every("has_errors agent", { const: true }),
 };
@@ -171,19 +170,14 @@ export const relations = {
   ],
   PreviewBulkRequest: [noEmptyCondition, { properties: { filter: bulkFilter } }],
   RetryJobRequest: [
-    when("from_start", true, { properties: { from_step: noText, keep_steps: { not: { const: true } } } }),
-    when("force", true, { properties: { keep_steps: { not: { const: true } } } }),
+    whenGiven("from_step", { properties: { as_new: { const: true } }, required: ["as_new"] }),
+    when("as_new", true, { properties: { skip_undo: { not: { const: true } } } }),
   ],
   SignalJobRequest: [
     { anyOf: [given("job_id"), { allOf: [given("queue"), given("unique_key")] }] },
     implies(given("job_id"), { properties: every("queue unique_key", noText) }),
   ],
   RejectJobRequest: [
-    when("from_start", true, { properties: { from_step: noText } }),
-    when("from_start", true, revises),
-    when("keep_steps", true, { properties: { from_step: noText, from_start: { not: { const: true } } } }),
-    when("keep_steps", true, revises),
-    whenGiven("from_step", revises),
     // Unlike other fields, a payload counts as given even if it is `null`.
     implies({ required: ["payload"] }, revises),
     whenGiven("checkpoint", revises),

@@ -197,6 +197,15 @@ groups:
           description: 'About {{ $value | printf "%.0f" }} jobs died in the last 15 minutes. Run corvo error list to see why.'
           runbook_url: docs/operations/troubleshooting.md#jobs-are-dying
 
+      - alert: CorvoJobsParked
+        expr: max by (namespace, job, queue) (corvo_queue_jobs{job=~"corvo.*", state="parked"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Queue {{ $labels.queue }} has parked workflows."
+          description: "{{ $value }} of them are waiting for a person to retry or cancel them. Run corvo error parked to see why."
+          runbook_url: docs/operations/troubleshooting.md#workflows-are-parked
+
       # A job that crashes its worker does so on each of its three attempts.
       - alert: CorvoWorkersCrashing
         expr: sum by (namespace, job, queue) (increase(corvo_queue_lease_expiries_total{job=~"corvo.*"}[15m])) > 2.5

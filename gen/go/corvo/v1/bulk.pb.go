@@ -61,8 +61,8 @@ type BulkRequest struct {
 	SpreadMs int64 `protobuf:"varint,103,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
 	// An explanation of why you are taking the action. Its first 256 bytes appear as the reason in each job's event.
 	Note string `protobuf:"bytes,123,opt,name=note,proto3" json:"note,omitempty"`
-	// Makes the `cancel` action immediately stop jobs that have steps, along with their children. By default their
-	// handlers receive the cancellation first, so that they can undo their steps.
+	// Leaves the work of workflows in place, without running their undos. `cancel` then stops them and their children at
+	// once, even after a point of no return. `delete` then also deletes unfinished workflows that have undos.
 	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	// A unique ID that makes the request safe to retry. If you resend the request with the same ID within an hour, you
 	// get the original counts or task, and no job is changed twice. If the action was interrupted, it continues with the
@@ -350,6 +350,8 @@ type PreviewBulkRequest struct {
 	// Selects all jobs that match a search. The filter needs at least one condition, and unknown or empty conditions
 	// are rejected. To select every job, set `attempt_min` to 0.
 	Filter *SearchFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
+	// Previews the action as `Bulk` performs it with `force`.
+	Force bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	// Makes sure that the response reflects an earlier write. Pass the log index that the write returned in its
 	// `Corvo-Log-Index` header or its `log_index` field. The server waits up to 5 seconds to catch up, and then fails
 	// with `BEHIND`.
@@ -400,6 +402,13 @@ func (x *PreviewBulkRequest) GetFilter() *SearchFilter {
 		return x.Filter
 	}
 	return nil
+}
+
+func (x *PreviewBulkRequest) GetForce() bool {
+	if x != nil {
+		return x.Force
+	}
+	return false
 }
 
 func (x *PreviewBulkRequest) GetMinIndex() uint64 {
@@ -530,9 +539,7 @@ type BulkGroup struct {
 	Count int64 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
 	// Why these jobs are held, such as `budget`. If a job has several holds, this is the kind of the first entry in its
 	// `holds`. An approval or rejection would apply to that hold. The field is empty unless the jobs are held.
-	HoldKind string `protobuf:"bytes,4,opt,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
-	// True if the jobs are suspended until a step finishes.
-	Suspended     bool `protobuf:"varint,5,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	HoldKind      string `protobuf:"bytes,4,opt,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -593,13 +600,6 @@ func (x *BulkGroup) GetHoldKind() string {
 		return x.HoldKind
 	}
 	return ""
-}
-
-func (x *BulkGroup) GetSuspended() bool {
-	if x != nil {
-		return x.Suspended
-	}
-	return false
 }
 
 // The parameters of `GetBulkTask`.
@@ -752,7 +752,7 @@ type BulkTask struct {
 	Note string `protobuf:"bytes,104,opt,name=note,proto3" json:"note,omitempty"`
 	// The period over which the task spreads its work, in milliseconds. It is 0 if the task runs as fast as possible.
 	SpreadMs int64 `protobuf:"varint,105,opt,name=spread_ms,json=spreadMs,proto3" json:"spread_ms,omitempty"`
-	// True if a `cancel` action immediately stops jobs that have steps.
+	// True if a `cancel` or `delete` action leaves the work of workflows in place.
 	Force         bool `protobuf:"varint,165,opt,name=force,proto3" json:"force,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1022,8 +1022,8 @@ type ListBulkItemsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The ID of the background task.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	// Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `needs_from_step`, `refused` or
-	// `waiting`. By default you get all jobs.
+	// Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or `waiting`. By default you
+	// get all jobs.
 	Outcome string `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	// The maximum number of jobs per page, from 1 to 10,000. The default is 1,000.
 	Limit int32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
@@ -1175,9 +1175,6 @@ type BulkItemOutcome struct {
 	// `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other value says why the job
 	// was skipped. `not_found` means that the job no longer exists, `wrong_state` that its state does not allow the
 	// action or that it changed after it was selected, and `refused` that the action failed with another error.
-	// `needs_from_step` means that you must choose where the job restarts, so retry it individually with `from_step` or
-	// `from_start`. This applies to a job with steps that has completed, has been rolled back, or has run steps to
-	// compensate for a failure or cancellation.
 	Outcome       string `protobuf:"bytes,2,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1477,10 +1474,11 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\x1a:\n" +
 	"\fSkippedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\x92\x01\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01\"\xa9\x01\n" +
 	"\x12PreviewBulkRequest\x12!\n" +
 	"\x06action\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01\x98\x01\tR\x06action\x12;\n" +
-	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\v\x8a\xb5\x18\aP\x01X\x01\xe8\x01\x01R\x06filter\x12\x1c\n" +
+	"\x06filter\x18\x03 \x01(\v2\x16.corvo.v1.SearchFilterB\v\x8a\xb5\x18\aP\x01X\x01\xe8\x01\x01R\x06filter\x12\x15\n" +
+	"\x05force\x18\xa5\x01 \x01(\bR\x05force\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xd3\x02\n" +
 	"\x13PreviewBulkResponse\x12\x1c\n" +
 	"\x05count\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12\"\n" +
@@ -1491,13 +1489,12 @@ const file_corvo_v1_bulk_proto_rawDesc = "" +
 	"\x06groups\x18\x05 \x03(\v2\x13.corvo.v1.BulkGroupB\x06\x8a\xb5\x18\x02\x18\x01R\x06groups\x12\x1e\n" +
 	"\x06sample\x18\x06 \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\x06sample\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xa0\x01\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\x82\x01\n" +
 	"\tBulkGroup\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x12\x1c\n" +
 	"\x05state\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05state\x12\x1c\n" +
 	"\x05count\x18\x03 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05count\x12\x1b\n" +
-	"\thold_kind\x18\x04 \x01(\tR\bholdKind\x12\x1c\n" +
-	"\tsuspended\x18\x05 \x01(\bR\tsuspended\"J\n" +
+	"\thold_kind\x18\x04 \x01(\tR\bholdKind\"J\n" +
 	"\x12GetBulkTaskRequest\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x04R\x02id\x12\x1c\n" +
 	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"[\n" +

@@ -494,7 +494,7 @@ type ExplainJobResponse struct {
 	JobId string `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	// The queue that the job belongs to.
 	Queue string `protobuf:"bytes,2,opt,name=queue,proto3" json:"queue,omitempty"`
-	// The job's state: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or `cancelled`.
+	// The job's state, such as `pending`, `waiting` or `dead`.
 	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
 	// A human-readable explanation of the most important reason.
 	Summary string `protobuf:"bytes,4,opt,name=summary,proto3" json:"summary,omitempty"`

@@ -500,8 +500,8 @@ type Job struct {
 	StepCount uint32 `protobuf:"varint,160,opt,name=step_count,json=stepCount,proto3" json:"step_count,omitempty"`
 	// The name of the parent's step that enqueued this job and receives its result, if there is one.
 	ParentStep string `protobuf:"bytes,161,opt,name=parent_step,json=parentStep,proto3" json:"parent_step,omitempty"`
-	// True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker.
-	Suspended bool `protobuf:"varint,162,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// The step at which the workflow has been waiting longest. It is set only while the job waits without a worker.
+	Awaited *AwaitedStep `protobuf:"bytes,162,opt,name=awaited,proto3" json:"awaited,omitempty"`
 	// The job's holds, newest first, except that a question comes last. A finished job keeps the holds that still need a
 	// reviewer's approval, so that they apply again if you retry the job.
 	Holds []*Hold `protobuf:"bytes,163,rep,name=holds,proto3" json:"holds,omitempty"`
@@ -903,11 +903,11 @@ func (x *Job) GetParentStep() string {
 	return ""
 }
 
-func (x *Job) GetSuspended() bool {
+func (x *Job) GetAwaited() *AwaitedStep {
 	if x != nil {
-		return x.Suspended
+		return x.Awaited
 	}
-	return false
+	return nil
 }
 
 func (x *Job) GetHolds() []*Hold {
@@ -2616,7 +2616,7 @@ var File_corvo_v1_job_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x84\x03\n" +
+	"\x12corvo/v1/job.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x84\x03\n" +
 	"\bJobError\x12\x16\n" +
 	"\x02id\x18\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x02id\x12\x1d\n" +
 	"\x06job_id\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05jobId\x12 \n" +
@@ -2629,7 +2629,7 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"started_at\x18e \x01(\v2\x1a.google.protobuf.TimestampR\tstartedAt\x12%\n" +
 	"\x0eworker_version\x18f \x01(\tR\rworkerVersion\x12)\n" +
-	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\"\xcf\x14\n" +
+	"\x04kind\x18g \x01(\x0e2\x15.corvo.v1.FailureKindR\x04kind\"\xe2\x14\n" +
 	"\x03Job\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
 	"\x05queue\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x05queue\x120\n" +
@@ -2693,8 +2693,8 @@ const file_corvo_v1_job_proto_rawDesc = "" +
 	"\n" +
 	"step_count\x18\xa0\x01 \x01(\rR\tstepCount\x12 \n" +
 	"\vparent_step\x18\xa1\x01 \x01(\tR\n" +
-	"parentStep\x12\x1d\n" +
-	"\tsuspended\x18\xa2\x01 \x01(\bR\tsuspended\x12%\n" +
+	"parentStep\x120\n" +
+	"\aawaited\x18\xa2\x01 \x01(\v2\x15.corvo.v1.AwaitedStepR\aawaited\x12%\n" +
 	"\x05holds\x18\xa3\x01 \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12(\n" +
 	"\x0fidempotency_key\x18\xaa\x01 \x01(\tR\x0eidempotencyKey\x124\n" +
 	"\vcallback_of\x18\xab\x01 \x01(\v2\x12.corvo.v1.JobBatchR\n" +
@@ -2938,9 +2938,10 @@ var file_corvo_v1_job_proto_goTypes = []any{
 	(*AgentState)(nil),                // 29: corvo.v1.AgentState
 	(*JobArtifact)(nil),               // 30: corvo.v1.JobArtifact
 	(*Flow)(nil),                      // 31: corvo.v1.Flow
-	(*Hold)(nil),                      // 32: corvo.v1.Hold
-	(*JobBatch)(nil),                  // 33: corvo.v1.JobBatch
-	(*Undoing)(nil),                   // 34: corvo.v1.Undoing
+	(*AwaitedStep)(nil),               // 32: corvo.v1.AwaitedStep
+	(*Hold)(nil),                      // 33: corvo.v1.Hold
+	(*JobBatch)(nil),                  // 34: corvo.v1.JobBatch
+	(*Undoing)(nil),                   // 35: corvo.v1.Undoing
 }
 var file_corvo_v1_job_proto_depIdxs = []int32{
 	28, // 0: corvo.v1.JobError.created_at:type_name -> google.protobuf.Timestamp
@@ -2961,40 +2962,41 @@ var file_corvo_v1_job_proto_depIdxs = []int32{
 	28, // 15: corvo.v1.Job.schedule_slot_at:type_name -> google.protobuf.Timestamp
 	30, // 16: corvo.v1.Job.artifacts:type_name -> corvo.v1.JobArtifact
 	31, // 17: corvo.v1.Job.flow:type_name -> corvo.v1.Flow
-	32, // 18: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
-	33, // 19: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
-	2,  // 20: corvo.v1.Job.cancel_cause:type_name -> corvo.v1.CancelCause
-	0,  // 21: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
-	34, // 22: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
-	4,  // 23: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
-	4,  // 24: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
-	6,  // 25: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
-	8,  // 26: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
-	10, // 27: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
-	12, // 28: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
-	14, // 29: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
-	16, // 30: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
-	18, // 31: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
-	20, // 32: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
-	24, // 33: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
-	26, // 34: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
-	22, // 35: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
-	7,  // 36: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
-	9,  // 37: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
-	11, // 38: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
-	13, // 39: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
-	15, // 40: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
-	17, // 41: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
-	19, // 42: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
-	21, // 43: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
-	25, // 44: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
-	27, // 45: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
-	23, // 46: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
-	36, // [36:47] is the sub-list for method output_type
-	25, // [25:36] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	32, // 18: corvo.v1.Job.awaited:type_name -> corvo.v1.AwaitedStep
+	33, // 19: corvo.v1.Job.holds:type_name -> corvo.v1.Hold
+	34, // 20: corvo.v1.Job.callback_of:type_name -> corvo.v1.JobBatch
+	2,  // 21: corvo.v1.Job.cancel_cause:type_name -> corvo.v1.CancelCause
+	0,  // 22: corvo.v1.Job.ending:type_name -> corvo.v1.JobState
+	35, // 23: corvo.v1.Job.undoing:type_name -> corvo.v1.Undoing
+	4,  // 24: corvo.v1.GetJobResponse.job:type_name -> corvo.v1.Job
+	4,  // 25: corvo.v1.BulkGetJobsResponse.jobs:type_name -> corvo.v1.Job
+	6,  // 26: corvo.v1.JobService.GetJob:input_type -> corvo.v1.GetJobRequest
+	8,  // 27: corvo.v1.JobService.BulkGetJobs:input_type -> corvo.v1.BulkGetJobsRequest
+	10, // 28: corvo.v1.JobService.RetryJob:input_type -> corvo.v1.RetryJobRequest
+	12, // 29: corvo.v1.JobService.CancelJob:input_type -> corvo.v1.CancelJobRequest
+	14, // 30: corvo.v1.JobService.HoldJob:input_type -> corvo.v1.HoldJobRequest
+	16, // 31: corvo.v1.JobService.ApproveJob:input_type -> corvo.v1.ApproveJobRequest
+	18, // 32: corvo.v1.JobService.RejectJob:input_type -> corvo.v1.RejectJobRequest
+	20, // 33: corvo.v1.JobService.MoveJob:input_type -> corvo.v1.MoveJobRequest
+	24, // 34: corvo.v1.JobService.RequeueJob:input_type -> corvo.v1.RequeueJobRequest
+	26, // 35: corvo.v1.JobService.ChangeJobPriority:input_type -> corvo.v1.ChangeJobPriorityRequest
+	22, // 36: corvo.v1.JobService.DeleteJob:input_type -> corvo.v1.DeleteJobRequest
+	7,  // 37: corvo.v1.JobService.GetJob:output_type -> corvo.v1.GetJobResponse
+	9,  // 38: corvo.v1.JobService.BulkGetJobs:output_type -> corvo.v1.BulkGetJobsResponse
+	11, // 39: corvo.v1.JobService.RetryJob:output_type -> corvo.v1.RetryJobResponse
+	13, // 40: corvo.v1.JobService.CancelJob:output_type -> corvo.v1.CancelJobResponse
+	15, // 41: corvo.v1.JobService.HoldJob:output_type -> corvo.v1.HoldJobResponse
+	17, // 42: corvo.v1.JobService.ApproveJob:output_type -> corvo.v1.ApproveJobResponse
+	19, // 43: corvo.v1.JobService.RejectJob:output_type -> corvo.v1.RejectJobResponse
+	21, // 44: corvo.v1.JobService.MoveJob:output_type -> corvo.v1.MoveJobResponse
+	25, // 45: corvo.v1.JobService.RequeueJob:output_type -> corvo.v1.RequeueJobResponse
+	27, // 46: corvo.v1.JobService.ChangeJobPriority:output_type -> corvo.v1.ChangeJobPriorityResponse
+	23, // 47: corvo.v1.JobService.DeleteJob:output_type -> corvo.v1.DeleteJobResponse
+	37, // [37:48] is the sub-list for method output_type
+	26, // [26:37] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_job_proto_init() }
@@ -3004,6 +3006,7 @@ func file_corvo_v1_job_proto_init() {
 	}
 	file_corvo_v1_flow_proto_init()
 	file_corvo_v1_hold_proto_init()
+	file_corvo_v1_queue_proto_init()
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_job_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}

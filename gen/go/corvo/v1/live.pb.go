@@ -603,7 +603,8 @@ type Attention struct {
 	// queue has grown for ten minutes. `dying` means that jobs became dead within the last hour. `budget` means that a
 	// budget is used up, and `webhook` means that deliveries failed permanently. `held_too_long` means that jobs have
 	// waited more than a day for approval. `disk` means that a node's disk is expected to fill up, and `archive` means
-	// that a node has damaged records. `backup` means that a node's continuous backup is failing or behind.
+	// that a node has damaged records. `backup` means that a node's continuous backup is failing or behind. `parked`
+	// means that a queue has workflows that are waiting for a person to retry or cancel them.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The name of the affected queue, budget, webhook or node.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`

@@ -26,7 +26,7 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// What a suspended job is waiting for at one step.
+// What a workflow is waiting for at one step.
 type WaitKind int32
 
 const (
@@ -40,7 +40,7 @@ const (
 	WaitKind_WAIT_KIND_QUESTION WaitKind = 3
 	// The step is waiting for its child job.
 	WaitKind_WAIT_KIND_CHILD WaitKind = 4
-	// The step is waiting for the first of several other steps and signals.
+	// The step is waiting for the first of several child jobs and signals.
 	WaitKind_WAIT_KIND_RACE WaitKind = 5
 )
 
@@ -118,9 +118,7 @@ type Queue struct {
 	Completed int64 `protobuf:"varint,10,opt,name=completed,proto3" json:"completed,omitempty"`
 	// The number of dead jobs that are still stored.
 	Dead int64 `protobuf:"varint,11,opt,name=dead,proto3" json:"dead,omitempty"`
-	// The number of jobs in the state `scheduled`. This includes the jobs that are waiting for their scheduled time,
-	// which the `delayed` field counts. It also includes jobs that are waiting for one of their steps, such as a sleep or
-	// a child job.
+	// The number of jobs that are waiting for their scheduled time.
 	Scheduled int64 `protobuf:"varint,12,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	// The number of jobs that are waiting to be retried.
 	Retrying int64 `protobuf:"varint,13,opt,name=retrying,proto3" json:"retrying,omitempty"`
@@ -159,10 +157,12 @@ type Queue struct {
 	UnfinishedBytes int64 `protobuf:"varint,160,opt,name=unfinished_bytes,json=unfinishedBytes,proto3" json:"unfinished_bytes,omitempty"`
 	// The disk space that finished jobs use on each node, in bytes.
 	FinishedBytes int64 `protobuf:"varint,161,opt,name=finished_bytes,json=finishedBytes,proto3" json:"finished_bytes,omitempty"`
-	// The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
-	Suspended int64 `protobuf:"varint,180,opt,name=suspended,proto3" json:"suspended,omitempty"`
-	// The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended.
-	Delayed int64 `protobuf:"varint,181,opt,name=delayed,proto3" json:"delayed,omitempty"`
+	// The number of workflows that are waiting for a step, such as a sleep, a signal or a child job.
+	Waiting int64 `protobuf:"varint,183,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	// The number of workflows that are rolling back.
+	RollingBack int64 `protobuf:"varint,184,opt,name=rolling_back,json=rollingBack,proto3" json:"rolling_back,omitempty"`
+	// The number of workflows that are waiting for a person to retry or cancel them.
+	Parked int64 `protobuf:"varint,185,opt,name=parked,proto3" json:"parked,omitempty"`
 	// The paused pattern that matches the queue, if there is one. The queue stays paused until you resume that pattern.
 	PausedByPattern string `protobuf:"bytes,182,opt,name=paused_by_pattern,json=pausedByPattern,proto3" json:"paused_by_pattern,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -402,16 +402,23 @@ func (x *Queue) GetFinishedBytes() int64 {
 	return 0
 }
 
-func (x *Queue) GetSuspended() int64 {
+func (x *Queue) GetWaiting() int64 {
 	if x != nil {
-		return x.Suspended
+		return x.Waiting
 	}
 	return 0
 }
 
-func (x *Queue) GetDelayed() int64 {
+func (x *Queue) GetRollingBack() int64 {
 	if x != nil {
-		return x.Delayed
+		return x.RollingBack
+	}
+	return 0
+}
+
+func (x *Queue) GetParked() int64 {
+	if x != nil {
+		return x.Parked
 	}
 	return 0
 }
@@ -421,6 +428,61 @@ func (x *Queue) GetPausedByPattern() string {
 		return x.PausedByPattern
 	}
 	return ""
+}
+
+// A step at which a workflow is waiting.
+type AwaitedStep struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The step's full name.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// What the step is waiting for.
+	WaitingFor    WaitKind `protobuf:"varint,2,opt,name=waiting_for,json=waitingFor,proto3,enum=corvo.v1.WaitKind" json:"waiting_for,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AwaitedStep) Reset() {
+	*x = AwaitedStep{}
+	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AwaitedStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AwaitedStep) ProtoMessage() {}
+
+func (x *AwaitedStep) ProtoReflect() protoreflect.Message {
+	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AwaitedStep.ProtoReflect.Descriptor instead.
+func (*AwaitedStep) Descriptor() ([]byte, []int) {
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *AwaitedStep) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *AwaitedStep) GetWaitingFor() WaitKind {
+	if x != nil {
+		return x.WaitingFor
+	}
+	return WaitKind_WAIT_KIND_UNSPECIFIED
 }
 
 // The jobs of one queue that are waiting at the same step.
@@ -447,7 +509,7 @@ type WaitingStep struct {
 
 func (x *WaitingStep) Reset() {
 	*x = WaitingStep{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	mi := &file_corvo_v1_queue_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -459,7 +521,7 @@ func (x *WaitingStep) String() string {
 func (*WaitingStep) ProtoMessage() {}
 
 func (x *WaitingStep) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[1]
+	mi := &file_corvo_v1_queue_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -472,7 +534,7 @@ func (x *WaitingStep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WaitingStep.ProtoReflect.Descriptor instead.
 func (*WaitingStep) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{1}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *WaitingStep) GetQueue() string {
@@ -534,7 +596,7 @@ type ListWaitingStepsRequest struct {
 
 func (x *ListWaitingStepsRequest) Reset() {
 	*x = ListWaitingStepsRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[2]
+	mi := &file_corvo_v1_queue_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -546,7 +608,7 @@ func (x *ListWaitingStepsRequest) String() string {
 func (*ListWaitingStepsRequest) ProtoMessage() {}
 
 func (x *ListWaitingStepsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[2]
+	mi := &file_corvo_v1_queue_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -559,7 +621,7 @@ func (x *ListWaitingStepsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWaitingStepsRequest.ProtoReflect.Descriptor instead.
 func (*ListWaitingStepsRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{2}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListWaitingStepsRequest) GetQueue() string {
@@ -583,13 +645,14 @@ func (x *ListWaitingStepsRequest) GetMinIndex() uint64 {
 	return 0
 }
 
-// The steps at which suspended jobs are waiting.
+// The steps at which workflows are waiting.
 type ListWaitingStepsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The steps, starting with the one that has the most jobs.
 	Steps []*WaitingStep `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
-	// The number of suspended jobs. Each job counts once, even if its steps are not listed.
-	Suspended int64 `protobuf:"varint,2,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// The number of jobs that are waiting at a step, including those that a question holds. Each job counts once, even if
+	// its steps are not listed.
+	Jobs int64 `protobuf:"varint,2,opt,name=jobs,proto3" json:"jobs,omitempty"`
 	// The number of steps that were left out because of `limit`.
 	Omitted int32 `protobuf:"varint,3,opt,name=omitted,proto3" json:"omitted,omitempty"`
 	// The position in the replicated log that this response reflects.
@@ -600,7 +663,7 @@ type ListWaitingStepsResponse struct {
 
 func (x *ListWaitingStepsResponse) Reset() {
 	*x = ListWaitingStepsResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	mi := &file_corvo_v1_queue_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -612,7 +675,7 @@ func (x *ListWaitingStepsResponse) String() string {
 func (*ListWaitingStepsResponse) ProtoMessage() {}
 
 func (x *ListWaitingStepsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[3]
+	mi := &file_corvo_v1_queue_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -625,7 +688,7 @@ func (x *ListWaitingStepsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListWaitingStepsResponse.ProtoReflect.Descriptor instead.
 func (*ListWaitingStepsResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{3}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListWaitingStepsResponse) GetSteps() []*WaitingStep {
@@ -635,9 +698,9 @@ func (x *ListWaitingStepsResponse) GetSteps() []*WaitingStep {
 	return nil
 }
 
-func (x *ListWaitingStepsResponse) GetSuspended() int64 {
+func (x *ListWaitingStepsResponse) GetJobs() int64 {
 	if x != nil {
-		return x.Suspended
+		return x.Jobs
 	}
 	return 0
 }
@@ -673,7 +736,7 @@ type Retention struct {
 
 func (x *Retention) Reset() {
 	*x = Retention{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	mi := &file_corvo_v1_queue_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -685,7 +748,7 @@ func (x *Retention) String() string {
 func (*Retention) ProtoMessage() {}
 
 func (x *Retention) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[4]
+	mi := &file_corvo_v1_queue_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -698,7 +761,7 @@ func (x *Retention) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retention.ProtoReflect.Descriptor instead.
 func (*Retention) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{4}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Retention) GetCompletedMs() int64 {
@@ -746,7 +809,7 @@ type ListQueuesRequest struct {
 
 func (x *ListQueuesRequest) Reset() {
 	*x = ListQueuesRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[5]
+	mi := &file_corvo_v1_queue_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -758,7 +821,7 @@ func (x *ListQueuesRequest) String() string {
 func (*ListQueuesRequest) ProtoMessage() {}
 
 func (x *ListQueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[5]
+	mi := &file_corvo_v1_queue_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -771,7 +834,7 @@ func (x *ListQueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuesRequest.ProtoReflect.Descriptor instead.
 func (*ListQueuesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{5}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListQueuesRequest) GetTrend() bool {
@@ -808,7 +871,7 @@ type ListQueuesResponse struct {
 
 func (x *ListQueuesResponse) Reset() {
 	*x = ListQueuesResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[6]
+	mi := &file_corvo_v1_queue_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -820,7 +883,7 @@ func (x *ListQueuesResponse) String() string {
 func (*ListQueuesResponse) ProtoMessage() {}
 
 func (x *ListQueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[6]
+	mi := &file_corvo_v1_queue_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -833,7 +896,7 @@ func (x *ListQueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQueuesResponse.ProtoReflect.Descriptor instead.
 func (*ListQueuesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{6}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListQueuesResponse) GetQueues() []*Queue {
@@ -867,7 +930,7 @@ type GetQueueRequest struct {
 
 func (x *GetQueueRequest) Reset() {
 	*x = GetQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[7]
+	mi := &file_corvo_v1_queue_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -879,7 +942,7 @@ func (x *GetQueueRequest) String() string {
 func (*GetQueueRequest) ProtoMessage() {}
 
 func (x *GetQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[7]
+	mi := &file_corvo_v1_queue_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -892,7 +955,7 @@ func (x *GetQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueueRequest.ProtoReflect.Descriptor instead.
 func (*GetQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{7}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *GetQueueRequest) GetName() string {
@@ -929,7 +992,7 @@ type GetQueueResponse struct {
 
 func (x *GetQueueResponse) Reset() {
 	*x = GetQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[8]
+	mi := &file_corvo_v1_queue_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -941,7 +1004,7 @@ func (x *GetQueueResponse) String() string {
 func (*GetQueueResponse) ProtoMessage() {}
 
 func (x *GetQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[8]
+	mi := &file_corvo_v1_queue_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -954,7 +1017,7 @@ func (x *GetQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetQueueResponse.ProtoReflect.Descriptor instead.
 func (*GetQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{8}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetQueueResponse) GetQueue() *Queue {
@@ -991,7 +1054,7 @@ type PauseQueueRequest struct {
 
 func (x *PauseQueueRequest) Reset() {
 	*x = PauseQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[9]
+	mi := &file_corvo_v1_queue_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1066,7 @@ func (x *PauseQueueRequest) String() string {
 func (*PauseQueueRequest) ProtoMessage() {}
 
 func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[9]
+	mi := &file_corvo_v1_queue_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1079,7 @@ func (x *PauseQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueRequest.ProtoReflect.Descriptor instead.
 func (*PauseQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{9}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PauseQueueRequest) GetName() string {
@@ -1058,7 +1121,7 @@ type PauseQueueResponse struct {
 
 func (x *PauseQueueResponse) Reset() {
 	*x = PauseQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[10]
+	mi := &file_corvo_v1_queue_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1070,7 +1133,7 @@ func (x *PauseQueueResponse) String() string {
 func (*PauseQueueResponse) ProtoMessage() {}
 
 func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[10]
+	mi := &file_corvo_v1_queue_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1083,7 +1146,7 @@ func (x *PauseQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueueResponse.ProtoReflect.Descriptor instead.
 func (*PauseQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{10}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PauseQueueResponse) GetStatus() string {
@@ -1110,7 +1173,7 @@ type ResumeQueueRequest struct {
 
 func (x *ResumeQueueRequest) Reset() {
 	*x = ResumeQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[11]
+	mi := &file_corvo_v1_queue_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1122,7 +1185,7 @@ func (x *ResumeQueueRequest) String() string {
 func (*ResumeQueueRequest) ProtoMessage() {}
 
 func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[11]
+	mi := &file_corvo_v1_queue_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1135,7 +1198,7 @@ func (x *ResumeQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueRequest.ProtoReflect.Descriptor instead.
 func (*ResumeQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{11}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ResumeQueueRequest) GetName() string {
@@ -1170,7 +1233,7 @@ type ResumeQueueResponse struct {
 
 func (x *ResumeQueueResponse) Reset() {
 	*x = ResumeQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[12]
+	mi := &file_corvo_v1_queue_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1182,7 +1245,7 @@ func (x *ResumeQueueResponse) String() string {
 func (*ResumeQueueResponse) ProtoMessage() {}
 
 func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[12]
+	mi := &file_corvo_v1_queue_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1195,7 +1258,7 @@ func (x *ResumeQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueueResponse.ProtoReflect.Descriptor instead.
 func (*ResumeQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{12}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ResumeQueueResponse) GetStatus() string {
@@ -1222,7 +1285,7 @@ type DrainQueueRequest struct {
 
 func (x *DrainQueueRequest) Reset() {
 	*x = DrainQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[13]
+	mi := &file_corvo_v1_queue_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1234,7 +1297,7 @@ func (x *DrainQueueRequest) String() string {
 func (*DrainQueueRequest) ProtoMessage() {}
 
 func (x *DrainQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[13]
+	mi := &file_corvo_v1_queue_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1247,7 +1310,7 @@ func (x *DrainQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainQueueRequest.ProtoReflect.Descriptor instead.
 func (*DrainQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{13}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DrainQueueRequest) GetName() string {
@@ -1282,7 +1345,7 @@ type DrainQueueResponse struct {
 
 func (x *DrainQueueResponse) Reset() {
 	*x = DrainQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[14]
+	mi := &file_corvo_v1_queue_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1294,7 +1357,7 @@ func (x *DrainQueueResponse) String() string {
 func (*DrainQueueResponse) ProtoMessage() {}
 
 func (x *DrainQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[14]
+	mi := &file_corvo_v1_queue_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1307,7 +1370,7 @@ func (x *DrainQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainQueueResponse.ProtoReflect.Descriptor instead.
 func (*DrainQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{14}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *DrainQueueResponse) GetStatus() string {
@@ -1338,7 +1401,7 @@ type ClearQueueRequest struct {
 
 func (x *ClearQueueRequest) Reset() {
 	*x = ClearQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[15]
+	mi := &file_corvo_v1_queue_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1350,7 +1413,7 @@ func (x *ClearQueueRequest) String() string {
 func (*ClearQueueRequest) ProtoMessage() {}
 
 func (x *ClearQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[15]
+	mi := &file_corvo_v1_queue_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1363,7 +1426,7 @@ func (x *ClearQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueueRequest.ProtoReflect.Descriptor instead.
 func (*ClearQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{15}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ClearQueueRequest) GetName() string {
@@ -1417,7 +1480,7 @@ type ClearQueueResponse struct {
 
 func (x *ClearQueueResponse) Reset() {
 	*x = ClearQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[16]
+	mi := &file_corvo_v1_queue_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1429,7 +1492,7 @@ func (x *ClearQueueResponse) String() string {
 func (*ClearQueueResponse) ProtoMessage() {}
 
 func (x *ClearQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[16]
+	mi := &file_corvo_v1_queue_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1442,7 +1505,7 @@ func (x *ClearQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueueResponse.ProtoReflect.Descriptor instead.
 func (*ClearQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{16}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ClearQueueResponse) GetStatus() string {
@@ -1483,7 +1546,7 @@ type DestroyQueueRequest struct {
 
 func (x *DestroyQueueRequest) Reset() {
 	*x = DestroyQueueRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[17]
+	mi := &file_corvo_v1_queue_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1558,7 @@ func (x *DestroyQueueRequest) String() string {
 func (*DestroyQueueRequest) ProtoMessage() {}
 
 func (x *DestroyQueueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[17]
+	mi := &file_corvo_v1_queue_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1571,7 @@ func (x *DestroyQueueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueueRequest.ProtoReflect.Descriptor instead.
 func (*DestroyQueueRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{17}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DestroyQueueRequest) GetName() string {
@@ -1543,7 +1606,7 @@ type DestroyQueueResponse struct {
 
 func (x *DestroyQueueResponse) Reset() {
 	*x = DestroyQueueResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[18]
+	mi := &file_corvo_v1_queue_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1618,7 @@ func (x *DestroyQueueResponse) String() string {
 func (*DestroyQueueResponse) ProtoMessage() {}
 
 func (x *DestroyQueueResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[18]
+	mi := &file_corvo_v1_queue_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1631,7 @@ func (x *DestroyQueueResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueueResponse.ProtoReflect.Descriptor instead.
 func (*DestroyQueueResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{18}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DestroyQueueResponse) GetStatus() string {
@@ -1597,7 +1660,7 @@ type SetConcurrencyRequest struct {
 
 func (x *SetConcurrencyRequest) Reset() {
 	*x = SetConcurrencyRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[19]
+	mi := &file_corvo_v1_queue_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1609,7 +1672,7 @@ func (x *SetConcurrencyRequest) String() string {
 func (*SetConcurrencyRequest) ProtoMessage() {}
 
 func (x *SetConcurrencyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[19]
+	mi := &file_corvo_v1_queue_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1622,7 +1685,7 @@ func (x *SetConcurrencyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConcurrencyRequest.ProtoReflect.Descriptor instead.
 func (*SetConcurrencyRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{19}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SetConcurrencyRequest) GetName() string {
@@ -1664,7 +1727,7 @@ type SetConcurrencyResponse struct {
 
 func (x *SetConcurrencyResponse) Reset() {
 	*x = SetConcurrencyResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[20]
+	mi := &file_corvo_v1_queue_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1676,7 +1739,7 @@ func (x *SetConcurrencyResponse) String() string {
 func (*SetConcurrencyResponse) ProtoMessage() {}
 
 func (x *SetConcurrencyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[20]
+	mi := &file_corvo_v1_queue_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1689,7 +1752,7 @@ func (x *SetConcurrencyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetConcurrencyResponse.ProtoReflect.Descriptor instead.
 func (*SetConcurrencyResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{20}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SetConcurrencyResponse) GetStatus() string {
@@ -1718,7 +1781,7 @@ type SetDepthLimitRequest struct {
 
 func (x *SetDepthLimitRequest) Reset() {
 	*x = SetDepthLimitRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[21]
+	mi := &file_corvo_v1_queue_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1730,7 +1793,7 @@ func (x *SetDepthLimitRequest) String() string {
 func (*SetDepthLimitRequest) ProtoMessage() {}
 
 func (x *SetDepthLimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[21]
+	mi := &file_corvo_v1_queue_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1743,7 +1806,7 @@ func (x *SetDepthLimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDepthLimitRequest.ProtoReflect.Descriptor instead.
 func (*SetDepthLimitRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{21}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SetDepthLimitRequest) GetName() string {
@@ -1785,7 +1848,7 @@ type SetDepthLimitResponse struct {
 
 func (x *SetDepthLimitResponse) Reset() {
 	*x = SetDepthLimitResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[22]
+	mi := &file_corvo_v1_queue_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1797,7 +1860,7 @@ func (x *SetDepthLimitResponse) String() string {
 func (*SetDepthLimitResponse) ProtoMessage() {}
 
 func (x *SetDepthLimitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[22]
+	mi := &file_corvo_v1_queue_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1810,7 +1873,7 @@ func (x *SetDepthLimitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDepthLimitResponse.ProtoReflect.Descriptor instead.
 func (*SetDepthLimitResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{22}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SetDepthLimitResponse) GetStatus() string {
@@ -1841,7 +1904,7 @@ type SetThrottleRequest struct {
 
 func (x *SetThrottleRequest) Reset() {
 	*x = SetThrottleRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[23]
+	mi := &file_corvo_v1_queue_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1853,7 +1916,7 @@ func (x *SetThrottleRequest) String() string {
 func (*SetThrottleRequest) ProtoMessage() {}
 
 func (x *SetThrottleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[23]
+	mi := &file_corvo_v1_queue_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1866,7 +1929,7 @@ func (x *SetThrottleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetThrottleRequest.ProtoReflect.Descriptor instead.
 func (*SetThrottleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{23}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SetThrottleRequest) GetName() string {
@@ -1915,7 +1978,7 @@ type SetThrottleResponse struct {
 
 func (x *SetThrottleResponse) Reset() {
 	*x = SetThrottleResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[24]
+	mi := &file_corvo_v1_queue_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1927,7 +1990,7 @@ func (x *SetThrottleResponse) String() string {
 func (*SetThrottleResponse) ProtoMessage() {}
 
 func (x *SetThrottleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[24]
+	mi := &file_corvo_v1_queue_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1940,7 +2003,7 @@ func (x *SetThrottleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetThrottleResponse.ProtoReflect.Descriptor instead.
 func (*SetThrottleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{24}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SetThrottleResponse) GetStatus() string {
@@ -1967,7 +2030,7 @@ type RemoveThrottleRequest struct {
 
 func (x *RemoveThrottleRequest) Reset() {
 	*x = RemoveThrottleRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[25]
+	mi := &file_corvo_v1_queue_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1979,7 +2042,7 @@ func (x *RemoveThrottleRequest) String() string {
 func (*RemoveThrottleRequest) ProtoMessage() {}
 
 func (x *RemoveThrottleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[25]
+	mi := &file_corvo_v1_queue_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1992,7 +2055,7 @@ func (x *RemoveThrottleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveThrottleRequest.ProtoReflect.Descriptor instead.
 func (*RemoveThrottleRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{25}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RemoveThrottleRequest) GetName() string {
@@ -2027,7 +2090,7 @@ type RemoveThrottleResponse struct {
 
 func (x *RemoveThrottleResponse) Reset() {
 	*x = RemoveThrottleResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[26]
+	mi := &file_corvo_v1_queue_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2039,7 +2102,7 @@ func (x *RemoveThrottleResponse) String() string {
 func (*RemoveThrottleResponse) ProtoMessage() {}
 
 func (x *RemoveThrottleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[26]
+	mi := &file_corvo_v1_queue_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2052,7 +2115,7 @@ func (x *RemoveThrottleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveThrottleResponse.ProtoReflect.Descriptor instead.
 func (*RemoveThrottleResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{26}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RemoveThrottleResponse) GetStatus() string {
@@ -2077,7 +2140,7 @@ type CountQueuesRequest struct {
 
 func (x *CountQueuesRequest) Reset() {
 	*x = CountQueuesRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[27]
+	mi := &file_corvo_v1_queue_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2089,7 +2152,7 @@ func (x *CountQueuesRequest) String() string {
 func (*CountQueuesRequest) ProtoMessage() {}
 
 func (x *CountQueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[27]
+	mi := &file_corvo_v1_queue_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2102,7 +2165,7 @@ func (x *CountQueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuesRequest.ProtoReflect.Descriptor instead.
 func (*CountQueuesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{27}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CountQueuesRequest) GetPattern() string {
@@ -2134,7 +2197,7 @@ type CountQueuesResponse struct {
 	Active int64 `protobuf:"varint,5,opt,name=active,proto3" json:"active,omitempty"`
 	// The number of jobs that are held for approval.
 	Held int64 `protobuf:"varint,6,opt,name=held,proto3" json:"held,omitempty"`
-	// The number of jobs in the state `scheduled`.
+	// The number of jobs that are waiting for their scheduled time.
 	Scheduled int64 `protobuf:"varint,7,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
 	// The number of jobs that are waiting to be retried.
 	Retrying int64 `protobuf:"varint,8,opt,name=retrying,proto3" json:"retrying,omitempty"`
@@ -2144,8 +2207,12 @@ type CountQueuesResponse struct {
 	Dead int64 `protobuf:"varint,10,opt,name=dead,proto3" json:"dead,omitempty"`
 	// The number of cancelled jobs that are still stored.
 	Cancelled int64 `protobuf:"varint,11,opt,name=cancelled,proto3" json:"cancelled,omitempty"`
-	// The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
-	Suspended int64 `protobuf:"varint,12,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// The number of workflows that are waiting for a step, such as a sleep, a signal or a child job.
+	Waiting int64 `protobuf:"varint,12,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	// The number of workflows that are rolling back.
+	RollingBack int64 `protobuf:"varint,13,opt,name=rolling_back,json=rollingBack,proto3" json:"rolling_back,omitempty"`
+	// The number of workflows that are waiting for a person to retry or cancel them.
+	Parked int64 `protobuf:"varint,14,opt,name=parked,proto3" json:"parked,omitempty"`
 	// The position in the replicated log that this response reflects.
 	LogIndex      uint64 `protobuf:"varint,192,opt,name=log_index,json=logIndex,proto3" json:"log_index,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2154,7 +2221,7 @@ type CountQueuesResponse struct {
 
 func (x *CountQueuesResponse) Reset() {
 	*x = CountQueuesResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[28]
+	mi := &file_corvo_v1_queue_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2166,7 +2233,7 @@ func (x *CountQueuesResponse) String() string {
 func (*CountQueuesResponse) ProtoMessage() {}
 
 func (x *CountQueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[28]
+	mi := &file_corvo_v1_queue_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2179,7 +2246,7 @@ func (x *CountQueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountQueuesResponse.ProtoReflect.Descriptor instead.
 func (*CountQueuesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{28}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CountQueuesResponse) GetMatched() int32 {
@@ -2259,9 +2326,23 @@ func (x *CountQueuesResponse) GetCancelled() int64 {
 	return 0
 }
 
-func (x *CountQueuesResponse) GetSuspended() int64 {
+func (x *CountQueuesResponse) GetWaiting() int64 {
 	if x != nil {
-		return x.Suspended
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetRollingBack() int64 {
+	if x != nil {
+		return x.RollingBack
+	}
+	return 0
+}
+
+func (x *CountQueuesResponse) GetParked() int64 {
+	if x != nil {
+		return x.Parked
 	}
 	return 0
 }
@@ -2293,7 +2374,7 @@ type PauseQueuesRequest struct {
 
 func (x *PauseQueuesRequest) Reset() {
 	*x = PauseQueuesRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[29]
+	mi := &file_corvo_v1_queue_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2305,7 +2386,7 @@ func (x *PauseQueuesRequest) String() string {
 func (*PauseQueuesRequest) ProtoMessage() {}
 
 func (x *PauseQueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[29]
+	mi := &file_corvo_v1_queue_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2318,7 +2399,7 @@ func (x *PauseQueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueuesRequest.ProtoReflect.Descriptor instead.
 func (*PauseQueuesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{29}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PauseQueuesRequest) GetPattern() string {
@@ -2360,7 +2441,7 @@ type PauseQueuesResponse struct {
 
 func (x *PauseQueuesResponse) Reset() {
 	*x = PauseQueuesResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[30]
+	mi := &file_corvo_v1_queue_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2372,7 +2453,7 @@ func (x *PauseQueuesResponse) String() string {
 func (*PauseQueuesResponse) ProtoMessage() {}
 
 func (x *PauseQueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[30]
+	mi := &file_corvo_v1_queue_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2385,7 +2466,7 @@ func (x *PauseQueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseQueuesResponse.ProtoReflect.Descriptor instead.
 func (*PauseQueuesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{30}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PauseQueuesResponse) GetMatched() int32 {
@@ -2412,7 +2493,7 @@ type ResumeQueuesRequest struct {
 
 func (x *ResumeQueuesRequest) Reset() {
 	*x = ResumeQueuesRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[31]
+	mi := &file_corvo_v1_queue_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2424,7 +2505,7 @@ func (x *ResumeQueuesRequest) String() string {
 func (*ResumeQueuesRequest) ProtoMessage() {}
 
 func (x *ResumeQueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[31]
+	mi := &file_corvo_v1_queue_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2437,7 +2518,7 @@ func (x *ResumeQueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueuesRequest.ProtoReflect.Descriptor instead.
 func (*ResumeQueuesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{31}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ResumeQueuesRequest) GetPattern() string {
@@ -2474,7 +2555,7 @@ type ResumeQueuesResponse struct {
 
 func (x *ResumeQueuesResponse) Reset() {
 	*x = ResumeQueuesResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[32]
+	mi := &file_corvo_v1_queue_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2486,7 +2567,7 @@ func (x *ResumeQueuesResponse) String() string {
 func (*ResumeQueuesResponse) ProtoMessage() {}
 
 func (x *ResumeQueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[32]
+	mi := &file_corvo_v1_queue_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2499,7 +2580,7 @@ func (x *ResumeQueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeQueuesResponse.ProtoReflect.Descriptor instead.
 func (*ResumeQueuesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{32}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ResumeQueuesResponse) GetMatched() int32 {
@@ -2539,7 +2620,7 @@ type ClearQueuesRequest struct {
 
 func (x *ClearQueuesRequest) Reset() {
 	*x = ClearQueuesRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[33]
+	mi := &file_corvo_v1_queue_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2551,7 +2632,7 @@ func (x *ClearQueuesRequest) String() string {
 func (*ClearQueuesRequest) ProtoMessage() {}
 
 func (x *ClearQueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[33]
+	mi := &file_corvo_v1_queue_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2564,7 +2645,7 @@ func (x *ClearQueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueuesRequest.ProtoReflect.Descriptor instead.
 func (*ClearQueuesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{33}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ClearQueuesRequest) GetPattern() string {
@@ -2625,7 +2706,7 @@ type ClearQueuesResponse struct {
 
 func (x *ClearQueuesResponse) Reset() {
 	*x = ClearQueuesResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[34]
+	mi := &file_corvo_v1_queue_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2637,7 +2718,7 @@ func (x *ClearQueuesResponse) String() string {
 func (*ClearQueuesResponse) ProtoMessage() {}
 
 func (x *ClearQueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[34]
+	mi := &file_corvo_v1_queue_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2650,7 +2731,7 @@ func (x *ClearQueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClearQueuesResponse.ProtoReflect.Descriptor instead.
 func (*ClearQueuesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{34}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ClearQueuesResponse) GetMatched() int32 {
@@ -2693,7 +2774,7 @@ type DestroyQueuesRequest struct {
 
 func (x *DestroyQueuesRequest) Reset() {
 	*x = DestroyQueuesRequest{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[35]
+	mi := &file_corvo_v1_queue_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2705,7 +2786,7 @@ func (x *DestroyQueuesRequest) String() string {
 func (*DestroyQueuesRequest) ProtoMessage() {}
 
 func (x *DestroyQueuesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[35]
+	mi := &file_corvo_v1_queue_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2718,7 +2799,7 @@ func (x *DestroyQueuesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueuesRequest.ProtoReflect.Descriptor instead.
 func (*DestroyQueuesRequest) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{35}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *DestroyQueuesRequest) GetPattern() string {
@@ -2760,7 +2841,7 @@ type DestroyQueuesResponse struct {
 
 func (x *DestroyQueuesResponse) Reset() {
 	*x = DestroyQueuesResponse{}
-	mi := &file_corvo_v1_queue_proto_msgTypes[36]
+	mi := &file_corvo_v1_queue_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2772,7 +2853,7 @@ func (x *DestroyQueuesResponse) String() string {
 func (*DestroyQueuesResponse) ProtoMessage() {}
 
 func (x *DestroyQueuesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_corvo_v1_queue_proto_msgTypes[36]
+	mi := &file_corvo_v1_queue_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2785,7 +2866,7 @@ func (x *DestroyQueuesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyQueuesResponse.ProtoReflect.Descriptor instead.
 func (*DestroyQueuesResponse) Descriptor() ([]byte, []int) {
-	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{36}
+	return file_corvo_v1_queue_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *DestroyQueuesResponse) GetMatched() int32 {
@@ -2799,7 +2880,7 @@ var File_corvo_v1_queue_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
-	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xbc\t\n" +
+	"\x14corvo/v1/queue.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xf2\t\n" +
 	"\x05Queue\x12\x1c\n" +
 	"\x04name\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x04name\x12\x1e\n" +
 	"\x06paused\x18\x02 \x01(\bB\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12'\n" +
@@ -2833,10 +2914,15 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\n" +
 	"text_index\x18\x9f\x01 \x01(\bR\ttextIndex\x12*\n" +
 	"\x10unfinished_bytes\x18\xa0\x01 \x01(\x03R\x0funfinishedBytes\x12&\n" +
-	"\x0efinished_bytes\x18\xa1\x01 \x01(\x03R\rfinishedBytes\x12\x1d\n" +
-	"\tsuspended\x18\xb4\x01 \x01(\x03R\tsuspended\x12\x19\n" +
-	"\adelayed\x18\xb5\x01 \x01(\x03R\adelayed\x12+\n" +
-	"\x11paused_by_pattern\x18\xb6\x01 \x01(\tR\x0fpausedByPattern\"\x88\x02\n" +
+	"\x0efinished_bytes\x18\xa1\x01 \x01(\x03R\rfinishedBytes\x12!\n" +
+	"\awaiting\x18\xb7\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\awaiting\x12*\n" +
+	"\frolling_back\x18\xb8\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\vrollingBack\x12\x1f\n" +
+	"\x06parked\x18\xb9\x01 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06parked\x12+\n" +
+	"\x11paused_by_pattern\x18\xb6\x01 \x01(\tR\x0fpausedByPattern\"f\n" +
+	"\vAwaitedStep\x12\x1a\n" +
+	"\x04name\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04name\x12;\n" +
+	"\vwaiting_for\x18\x02 \x01(\x0e2\x12.corvo.v1.WaitKindB\x06\x8a\xb5\x18\x02\x18\x01R\n" +
+	"waitingFor\"\x88\x02\n" +
 	"\vWaitingStep\x12\x1e\n" +
 	"\x05queue\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x02R\x05queue\x12\x1a\n" +
 	"\x04step\x18\x02 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x04step\x12;\n" +
@@ -2850,10 +2936,10 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x17ListWaitingStepsRequest\x12\x1f\n" +
 	"\x05queue\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05@\x02`\xff\x01R\x05queue\x12,\n" +
 	"\x05limit\x18\x02 \x01(\x05B\x16\x8a\xb5\x18\x12q\x00\x00\x00\x00\x00\x00\x00\x00y\x00\x00\x00\x00\x00@\x8f@R\x05limit\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xad\x01\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa3\x01\n" +
 	"\x18ListWaitingStepsResponse\x123\n" +
-	"\x05steps\x18\x01 \x03(\v2\x15.corvo.v1.WaitingStepB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12$\n" +
-	"\tsuspended\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tsuspended\x12\x18\n" +
+	"\x05steps\x18\x01 \x03(\v2\x15.corvo.v1.WaitingStepB\x06\x8a\xb5\x18\x02\x18\x01R\x05steps\x12\x1a\n" +
+	"\x04jobs\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\x18\n" +
 	"\aomitted\x18\x03 \x01(\x05R\aomitted\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xe2\x01\n" +
 	"\tRetention\x120\n" +
@@ -2954,7 +3040,7 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\x06status\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02\x18\x01R\x06status\"\xce\x01\n" +
 	"\x12CountQueuesRequest\x12\x99\x01\n" +
 	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12\x1c\n" +
-	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xdc\x03\n" +
+	"\tmin_index\x18\xbf\x01 \x01(\x04R\bminIndex\"\xa3\x04\n" +
 	"\x13CountQueuesResponse\x12 \n" +
 	"\amatched\x18\x01 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\amatched\x12\x1e\n" +
 	"\x06paused\x18\x02 \x01(\x05B\x06\x8a\xb5\x18\x02\x18\x01R\x06paused\x12/\n" +
@@ -2967,8 +3053,10 @@ const file_corvo_v1_queue_proto_rawDesc = "" +
 	"\tcompleted\x18\t \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tcompleted\x12\x1a\n" +
 	"\x04dead\x18\n" +
 	" \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x04dead\x12$\n" +
-	"\tcancelled\x18\v \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\x12$\n" +
-	"\tsuspended\x18\f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tsuspended\x12\x1c\n" +
+	"\tcancelled\x18\v \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\tcancelled\x12 \n" +
+	"\awaiting\x18\f \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\awaiting\x12)\n" +
+	"\frolling_back\x18\r \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\vrollingBack\x12\x1e\n" +
+	"\x06parked\x18\x0e \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x06parked\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\x9d\x02\n" +
 	"\x12PauseQueuesRequest\x12\x99\x01\n" +
 	"\apattern\x18\x01 \x01(\tB\x7f\x8a\xb5\x18{@\x02X\x01`\xff\x01\x92\x01\x16[^,*]*([*][^,*]*){1,5}\xaa\x01XA queue pattern must contain 1 to 5 wildcards (*) and no comma, for example thumbnails.*R\apattern\x12&\n" +
@@ -3067,97 +3155,99 @@ func file_corvo_v1_queue_proto_rawDescGZIP() []byte {
 }
 
 var file_corvo_v1_queue_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_corvo_v1_queue_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_corvo_v1_queue_proto_goTypes = []any{
 	(WaitKind)(0),                    // 0: corvo.v1.WaitKind
 	(*Queue)(nil),                    // 1: corvo.v1.Queue
-	(*WaitingStep)(nil),              // 2: corvo.v1.WaitingStep
-	(*ListWaitingStepsRequest)(nil),  // 3: corvo.v1.ListWaitingStepsRequest
-	(*ListWaitingStepsResponse)(nil), // 4: corvo.v1.ListWaitingStepsResponse
-	(*Retention)(nil),                // 5: corvo.v1.Retention
-	(*ListQueuesRequest)(nil),        // 6: corvo.v1.ListQueuesRequest
-	(*ListQueuesResponse)(nil),       // 7: corvo.v1.ListQueuesResponse
-	(*GetQueueRequest)(nil),          // 8: corvo.v1.GetQueueRequest
-	(*GetQueueResponse)(nil),         // 9: corvo.v1.GetQueueResponse
-	(*PauseQueueRequest)(nil),        // 10: corvo.v1.PauseQueueRequest
-	(*PauseQueueResponse)(nil),       // 11: corvo.v1.PauseQueueResponse
-	(*ResumeQueueRequest)(nil),       // 12: corvo.v1.ResumeQueueRequest
-	(*ResumeQueueResponse)(nil),      // 13: corvo.v1.ResumeQueueResponse
-	(*DrainQueueRequest)(nil),        // 14: corvo.v1.DrainQueueRequest
-	(*DrainQueueResponse)(nil),       // 15: corvo.v1.DrainQueueResponse
-	(*ClearQueueRequest)(nil),        // 16: corvo.v1.ClearQueueRequest
-	(*ClearQueueResponse)(nil),       // 17: corvo.v1.ClearQueueResponse
-	(*DestroyQueueRequest)(nil),      // 18: corvo.v1.DestroyQueueRequest
-	(*DestroyQueueResponse)(nil),     // 19: corvo.v1.DestroyQueueResponse
-	(*SetConcurrencyRequest)(nil),    // 20: corvo.v1.SetConcurrencyRequest
-	(*SetConcurrencyResponse)(nil),   // 21: corvo.v1.SetConcurrencyResponse
-	(*SetDepthLimitRequest)(nil),     // 22: corvo.v1.SetDepthLimitRequest
-	(*SetDepthLimitResponse)(nil),    // 23: corvo.v1.SetDepthLimitResponse
-	(*SetThrottleRequest)(nil),       // 24: corvo.v1.SetThrottleRequest
-	(*SetThrottleResponse)(nil),      // 25: corvo.v1.SetThrottleResponse
-	(*RemoveThrottleRequest)(nil),    // 26: corvo.v1.RemoveThrottleRequest
-	(*RemoveThrottleResponse)(nil),   // 27: corvo.v1.RemoveThrottleResponse
-	(*CountQueuesRequest)(nil),       // 28: corvo.v1.CountQueuesRequest
-	(*CountQueuesResponse)(nil),      // 29: corvo.v1.CountQueuesResponse
-	(*PauseQueuesRequest)(nil),       // 30: corvo.v1.PauseQueuesRequest
-	(*PauseQueuesResponse)(nil),      // 31: corvo.v1.PauseQueuesResponse
-	(*ResumeQueuesRequest)(nil),      // 32: corvo.v1.ResumeQueuesRequest
-	(*ResumeQueuesResponse)(nil),     // 33: corvo.v1.ResumeQueuesResponse
-	(*ClearQueuesRequest)(nil),       // 34: corvo.v1.ClearQueuesRequest
-	(*ClearQueuesResponse)(nil),      // 35: corvo.v1.ClearQueuesResponse
-	(*DestroyQueuesRequest)(nil),     // 36: corvo.v1.DestroyQueuesRequest
-	(*DestroyQueuesResponse)(nil),    // 37: corvo.v1.DestroyQueuesResponse
-	(*timestamppb.Timestamp)(nil),    // 38: google.protobuf.Timestamp
-	(*ExplainReason)(nil),            // 39: corvo.v1.ExplainReason
+	(*AwaitedStep)(nil),              // 2: corvo.v1.AwaitedStep
+	(*WaitingStep)(nil),              // 3: corvo.v1.WaitingStep
+	(*ListWaitingStepsRequest)(nil),  // 4: corvo.v1.ListWaitingStepsRequest
+	(*ListWaitingStepsResponse)(nil), // 5: corvo.v1.ListWaitingStepsResponse
+	(*Retention)(nil),                // 6: corvo.v1.Retention
+	(*ListQueuesRequest)(nil),        // 7: corvo.v1.ListQueuesRequest
+	(*ListQueuesResponse)(nil),       // 8: corvo.v1.ListQueuesResponse
+	(*GetQueueRequest)(nil),          // 9: corvo.v1.GetQueueRequest
+	(*GetQueueResponse)(nil),         // 10: corvo.v1.GetQueueResponse
+	(*PauseQueueRequest)(nil),        // 11: corvo.v1.PauseQueueRequest
+	(*PauseQueueResponse)(nil),       // 12: corvo.v1.PauseQueueResponse
+	(*ResumeQueueRequest)(nil),       // 13: corvo.v1.ResumeQueueRequest
+	(*ResumeQueueResponse)(nil),      // 14: corvo.v1.ResumeQueueResponse
+	(*DrainQueueRequest)(nil),        // 15: corvo.v1.DrainQueueRequest
+	(*DrainQueueResponse)(nil),       // 16: corvo.v1.DrainQueueResponse
+	(*ClearQueueRequest)(nil),        // 17: corvo.v1.ClearQueueRequest
+	(*ClearQueueResponse)(nil),       // 18: corvo.v1.ClearQueueResponse
+	(*DestroyQueueRequest)(nil),      // 19: corvo.v1.DestroyQueueRequest
+	(*DestroyQueueResponse)(nil),     // 20: corvo.v1.DestroyQueueResponse
+	(*SetConcurrencyRequest)(nil),    // 21: corvo.v1.SetConcurrencyRequest
+	(*SetConcurrencyResponse)(nil),   // 22: corvo.v1.SetConcurrencyResponse
+	(*SetDepthLimitRequest)(nil),     // 23: corvo.v1.SetDepthLimitRequest
+	(*SetDepthLimitResponse)(nil),    // 24: corvo.v1.SetDepthLimitResponse
+	(*SetThrottleRequest)(nil),       // 25: corvo.v1.SetThrottleRequest
+	(*SetThrottleResponse)(nil),      // 26: corvo.v1.SetThrottleResponse
+	(*RemoveThrottleRequest)(nil),    // 27: corvo.v1.RemoveThrottleRequest
+	(*RemoveThrottleResponse)(nil),   // 28: corvo.v1.RemoveThrottleResponse
+	(*CountQueuesRequest)(nil),       // 29: corvo.v1.CountQueuesRequest
+	(*CountQueuesResponse)(nil),      // 30: corvo.v1.CountQueuesResponse
+	(*PauseQueuesRequest)(nil),       // 31: corvo.v1.PauseQueuesRequest
+	(*PauseQueuesResponse)(nil),      // 32: corvo.v1.PauseQueuesResponse
+	(*ResumeQueuesRequest)(nil),      // 33: corvo.v1.ResumeQueuesRequest
+	(*ResumeQueuesResponse)(nil),     // 34: corvo.v1.ResumeQueuesResponse
+	(*ClearQueuesRequest)(nil),       // 35: corvo.v1.ClearQueuesRequest
+	(*ClearQueuesResponse)(nil),      // 36: corvo.v1.ClearQueuesResponse
+	(*DestroyQueuesRequest)(nil),     // 37: corvo.v1.DestroyQueuesRequest
+	(*DestroyQueuesResponse)(nil),    // 38: corvo.v1.DestroyQueuesResponse
+	(*timestamppb.Timestamp)(nil),    // 39: google.protobuf.Timestamp
+	(*ExplainReason)(nil),            // 40: corvo.v1.ExplainReason
 }
 var file_corvo_v1_queue_proto_depIdxs = []int32{
-	38, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
-	38, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
-	39, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
-	5,  // 3: corvo.v1.Queue.retention:type_name -> corvo.v1.Retention
-	0,  // 4: corvo.v1.WaitingStep.waiting_for:type_name -> corvo.v1.WaitKind
-	2,  // 5: corvo.v1.ListWaitingStepsResponse.steps:type_name -> corvo.v1.WaitingStep
-	1,  // 6: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
-	1,  // 7: corvo.v1.GetQueueResponse.queue:type_name -> corvo.v1.Queue
-	6,  // 8: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
-	8,  // 9: corvo.v1.QueueService.GetQueue:input_type -> corvo.v1.GetQueueRequest
-	3,  // 10: corvo.v1.QueueService.ListWaitingSteps:input_type -> corvo.v1.ListWaitingStepsRequest
-	10, // 11: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
-	12, // 12: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
-	14, // 13: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
-	16, // 14: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
-	18, // 15: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
-	20, // 16: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
-	22, // 17: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
-	24, // 18: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
-	26, // 19: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
-	28, // 20: corvo.v1.QueueService.CountQueues:input_type -> corvo.v1.CountQueuesRequest
-	30, // 21: corvo.v1.QueueService.PauseQueues:input_type -> corvo.v1.PauseQueuesRequest
-	32, // 22: corvo.v1.QueueService.ResumeQueues:input_type -> corvo.v1.ResumeQueuesRequest
-	34, // 23: corvo.v1.QueueService.ClearQueues:input_type -> corvo.v1.ClearQueuesRequest
-	36, // 24: corvo.v1.QueueService.DestroyQueues:input_type -> corvo.v1.DestroyQueuesRequest
-	7,  // 25: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
-	9,  // 26: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
-	4,  // 27: corvo.v1.QueueService.ListWaitingSteps:output_type -> corvo.v1.ListWaitingStepsResponse
-	11, // 28: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
-	13, // 29: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
-	15, // 30: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
-	17, // 31: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
-	19, // 32: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
-	21, // 33: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
-	23, // 34: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
-	25, // 35: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
-	27, // 36: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
-	29, // 37: corvo.v1.QueueService.CountQueues:output_type -> corvo.v1.CountQueuesResponse
-	31, // 38: corvo.v1.QueueService.PauseQueues:output_type -> corvo.v1.PauseQueuesResponse
-	33, // 39: corvo.v1.QueueService.ResumeQueues:output_type -> corvo.v1.ResumeQueuesResponse
-	35, // 40: corvo.v1.QueueService.ClearQueues:output_type -> corvo.v1.ClearQueuesResponse
-	37, // 41: corvo.v1.QueueService.DestroyQueues:output_type -> corvo.v1.DestroyQueuesResponse
-	25, // [25:42] is the sub-list for method output_type
-	8,  // [8:25] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	39, // 0: corvo.v1.Queue.created_at:type_name -> google.protobuf.Timestamp
+	39, // 1: corvo.v1.Queue.oldest_pending_at:type_name -> google.protobuf.Timestamp
+	40, // 2: corvo.v1.Queue.why:type_name -> corvo.v1.ExplainReason
+	6,  // 3: corvo.v1.Queue.retention:type_name -> corvo.v1.Retention
+	0,  // 4: corvo.v1.AwaitedStep.waiting_for:type_name -> corvo.v1.WaitKind
+	0,  // 5: corvo.v1.WaitingStep.waiting_for:type_name -> corvo.v1.WaitKind
+	3,  // 6: corvo.v1.ListWaitingStepsResponse.steps:type_name -> corvo.v1.WaitingStep
+	1,  // 7: corvo.v1.ListQueuesResponse.queues:type_name -> corvo.v1.Queue
+	1,  // 8: corvo.v1.GetQueueResponse.queue:type_name -> corvo.v1.Queue
+	7,  // 9: corvo.v1.QueueService.ListQueues:input_type -> corvo.v1.ListQueuesRequest
+	9,  // 10: corvo.v1.QueueService.GetQueue:input_type -> corvo.v1.GetQueueRequest
+	4,  // 11: corvo.v1.QueueService.ListWaitingSteps:input_type -> corvo.v1.ListWaitingStepsRequest
+	11, // 12: corvo.v1.QueueService.PauseQueue:input_type -> corvo.v1.PauseQueueRequest
+	13, // 13: corvo.v1.QueueService.ResumeQueue:input_type -> corvo.v1.ResumeQueueRequest
+	15, // 14: corvo.v1.QueueService.DrainQueue:input_type -> corvo.v1.DrainQueueRequest
+	17, // 15: corvo.v1.QueueService.ClearQueue:input_type -> corvo.v1.ClearQueueRequest
+	19, // 16: corvo.v1.QueueService.DestroyQueue:input_type -> corvo.v1.DestroyQueueRequest
+	21, // 17: corvo.v1.QueueService.SetConcurrency:input_type -> corvo.v1.SetConcurrencyRequest
+	23, // 18: corvo.v1.QueueService.SetDepthLimit:input_type -> corvo.v1.SetDepthLimitRequest
+	25, // 19: corvo.v1.QueueService.SetThrottle:input_type -> corvo.v1.SetThrottleRequest
+	27, // 20: corvo.v1.QueueService.RemoveThrottle:input_type -> corvo.v1.RemoveThrottleRequest
+	29, // 21: corvo.v1.QueueService.CountQueues:input_type -> corvo.v1.CountQueuesRequest
+	31, // 22: corvo.v1.QueueService.PauseQueues:input_type -> corvo.v1.PauseQueuesRequest
+	33, // 23: corvo.v1.QueueService.ResumeQueues:input_type -> corvo.v1.ResumeQueuesRequest
+	35, // 24: corvo.v1.QueueService.ClearQueues:input_type -> corvo.v1.ClearQueuesRequest
+	37, // 25: corvo.v1.QueueService.DestroyQueues:input_type -> corvo.v1.DestroyQueuesRequest
+	8,  // 26: corvo.v1.QueueService.ListQueues:output_type -> corvo.v1.ListQueuesResponse
+	10, // 27: corvo.v1.QueueService.GetQueue:output_type -> corvo.v1.GetQueueResponse
+	5,  // 28: corvo.v1.QueueService.ListWaitingSteps:output_type -> corvo.v1.ListWaitingStepsResponse
+	12, // 29: corvo.v1.QueueService.PauseQueue:output_type -> corvo.v1.PauseQueueResponse
+	14, // 30: corvo.v1.QueueService.ResumeQueue:output_type -> corvo.v1.ResumeQueueResponse
+	16, // 31: corvo.v1.QueueService.DrainQueue:output_type -> corvo.v1.DrainQueueResponse
+	18, // 32: corvo.v1.QueueService.ClearQueue:output_type -> corvo.v1.ClearQueueResponse
+	20, // 33: corvo.v1.QueueService.DestroyQueue:output_type -> corvo.v1.DestroyQueueResponse
+	22, // 34: corvo.v1.QueueService.SetConcurrency:output_type -> corvo.v1.SetConcurrencyResponse
+	24, // 35: corvo.v1.QueueService.SetDepthLimit:output_type -> corvo.v1.SetDepthLimitResponse
+	26, // 36: corvo.v1.QueueService.SetThrottle:output_type -> corvo.v1.SetThrottleResponse
+	28, // 37: corvo.v1.QueueService.RemoveThrottle:output_type -> corvo.v1.RemoveThrottleResponse
+	30, // 38: corvo.v1.QueueService.CountQueues:output_type -> corvo.v1.CountQueuesResponse
+	32, // 39: corvo.v1.QueueService.PauseQueues:output_type -> corvo.v1.PauseQueuesResponse
+	34, // 40: corvo.v1.QueueService.ResumeQueues:output_type -> corvo.v1.ResumeQueuesResponse
+	36, // 41: corvo.v1.QueueService.ClearQueues:output_type -> corvo.v1.ClearQueuesResponse
+	38, // 42: corvo.v1.QueueService.DestroyQueues:output_type -> corvo.v1.DestroyQueuesResponse
+	26, // [26:43] is the sub-list for method output_type
+	9,  // [9:26] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_queue_proto_init() }
@@ -3166,16 +3256,16 @@ func file_corvo_v1_queue_proto_init() {
 		return
 	}
 	file_corvo_v1_explain_proto_init()
-	file_corvo_v1_queue_proto_msgTypes[4].OneofWrappers = []any{}
-	file_corvo_v1_queue_proto_msgTypes[16].OneofWrappers = []any{}
-	file_corvo_v1_queue_proto_msgTypes[34].OneofWrappers = []any{}
+	file_corvo_v1_queue_proto_msgTypes[5].OneofWrappers = []any{}
+	file_corvo_v1_queue_proto_msgTypes[17].OneofWrappers = []any{}
+	file_corvo_v1_queue_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_corvo_v1_queue_proto_rawDesc), len(file_corvo_v1_queue_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   37,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -32,8 +32,8 @@ type SearchFilter struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Matches jobs in this queue.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
-	// `cancelled`. Unknown states match no jobs.
+	// Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `waiting`,
+	// `rolling_back`, `parked`, `completed`, `dead` or `cancelled`. Unknown states match no jobs.
 	State []string `protobuf:"bytes,2,rep,name=state,proto3" json:"state,omitempty"`
 	// Matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the
 	// digits `3` to `9`. Unknown values mean `normal`.
@@ -108,17 +108,15 @@ type SearchFilter struct {
 	// Matches held jobs whose first listed hold has one of these kinds, such as `question`, `policy` or `budget`. That is
 	// the hold to which an approval or rejection applies by default.
 	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
-	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
-	Suspended *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
-	// Matches suspended jobs that are waiting at this step. Give the step's name, such as `translate/17`, or its pattern
+	// Matches workflows that are waiting at this step. Give the step's name, such as `translate/17`, or its pattern
 	// as `ListWaitingSteps` returns it, such as `translate/*`. If you set several conditions that start with `waiting`,
 	// one step must meet all of them.
 	WaitingStep string `protobuf:"bytes,180,opt,name=waiting_step,json=waitingStep,proto3" json:"waiting_step,omitempty"`
-	// Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
+	// Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
 	WaitingFor []string `protobuf:"bytes,181,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
-	// Matches suspended jobs that are waiting at a step that started after this time.
+	// Matches workflows that are waiting at a step that started after this time.
 	WaitingSinceAfter *timestamppb.Timestamp `protobuf:"bytes,182,opt,name=waiting_since_after,json=waitingSinceAfter,proto3" json:"waiting_since_after,omitempty"`
-	// Matches suspended jobs that are waiting at a step that started before this time.
+	// Matches workflows that are waiting at a step that started before this time.
 	WaitingSinceBefore *timestamppb.Timestamp `protobuf:"bytes,183,opt,name=waiting_since_before,json=waitingSinceBefore,proto3" json:"waiting_since_before,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
@@ -399,13 +397,6 @@ func (x *SearchFilter) GetHoldKind() []string {
 	return nil
 }
 
-func (x *SearchFilter) GetSuspended() bool {
-	if x != nil && x.Suspended != nil {
-		return *x.Suspended
-	}
-	return false
-}
-
 func (x *SearchFilter) GetWaitingStep() string {
 	if x != nil {
 		return x.WaitingStep
@@ -439,8 +430,8 @@ type SearchJobsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Matches jobs in this queue.
 	Queue string `protobuf:"bytes,1,opt,name=queue,proto3" json:"queue,omitempty"`
-	// Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
-	// `cancelled`. Unknown states match no jobs.
+	// Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `waiting`,
+	// `rolling_back`, `parked`, `completed`, `dead` or `cancelled`. Unknown states match no jobs.
 	State []string `protobuf:"bytes,2,rep,name=state,proto3" json:"state,omitempty"`
 	// Matches jobs with this priority. From highest to lowest, the priorities are `critical`, `high`, `normal`, and the
 	// digits `3` to `9`. Unknown values mean `normal`.
@@ -514,17 +505,15 @@ type SearchJobsRequest struct {
 	LimitKey *string `protobuf:"bytes,106,opt,name=limit_key,json=limitKey,proto3,oneof" json:"limit_key,omitempty"`
 	// Matches held jobs whose first listed hold has one of these kinds, such as `question`, `policy` or `budget`.
 	HoldKind []string `protobuf:"bytes,107,rep,name=hold_kind,json=holdKind,proto3" json:"hold_kind,omitempty"`
-	// If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs.
-	Suspended *bool `protobuf:"varint,108,opt,name=suspended,proto3,oneof" json:"suspended,omitempty"`
-	// Matches suspended jobs that are waiting at this step. Give the step's name, such as `translate/17`, or its pattern
+	// Matches workflows that are waiting at this step. Give the step's name, such as `translate/17`, or its pattern
 	// as `ListWaitingSteps` returns it, such as `translate/*`. If you set several conditions that start with `waiting`,
 	// one step must meet all of them.
 	WaitingStep string `protobuf:"bytes,180,opt,name=waiting_step,json=waitingStep,proto3" json:"waiting_step,omitempty"`
-	// Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
+	// Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
 	WaitingFor []string `protobuf:"bytes,181,rep,name=waiting_for,json=waitingFor,proto3" json:"waiting_for,omitempty"`
-	// Matches suspended jobs that are waiting at a step that started after this time.
+	// Matches workflows that are waiting at a step that started after this time.
 	WaitingSinceAfter *timestamppb.Timestamp `protobuf:"bytes,182,opt,name=waiting_since_after,json=waitingSinceAfter,proto3" json:"waiting_since_after,omitempty"`
-	// Matches suspended jobs that are waiting at a step that started before this time.
+	// Matches workflows that are waiting at a step that started before this time.
 	WaitingSinceBefore *timestamppb.Timestamp `protobuf:"bytes,183,opt,name=waiting_since_before,json=waitingSinceBefore,proto3" json:"waiting_since_before,omitempty"`
 	// The field to sort by: `created_at` (the default), `priority`, `started_at`, `completed_at` or `attempt`. Jobs with
 	// equal values are sorted by age.
@@ -826,13 +815,6 @@ func (x *SearchJobsRequest) GetHoldKind() []string {
 	return nil
 }
 
-func (x *SearchJobsRequest) GetSuspended() bool {
-	if x != nil && x.Suspended != nil {
-		return *x.Suspended
-	}
-	return false
-}
-
 func (x *SearchJobsRequest) GetWaitingStep() string {
 	if x != nil {
 		return x.WaitingStep
@@ -1094,8 +1076,13 @@ type JobSummary struct {
 	Flow *Flow `protobuf:"bytes,108,opt,name=flow,proto3" json:"flow,omitempty"`
 	// The job's holds, newest first, except that a question comes last. It is empty unless the job is held.
 	Holds []*Hold `protobuf:"bytes,109,rep,name=holds,proto3" json:"holds,omitempty"`
-	// True if the job is suspended until a step finishes. Its state is then `scheduled` or `held`.
-	Suspended     bool `protobuf:"varint,110,opt,name=suspended,proto3" json:"suspended,omitempty"`
+	// The step at which the workflow has been waiting longest. It is set only while the job waits without a worker.
+	Awaited *AwaitedStep `protobuf:"bytes,110,opt,name=awaited,proto3" json:"awaited,omitempty"`
+	// How many undos the workflow has.
+	UndoCount uint32 `protobuf:"varint,111,opt,name=undo_count,json=undoCount,proto3" json:"undo_count,omitempty"`
+	// How many of those undos have completed or were skipped. A finished job has rolled back if this is not 0 and equals
+	// `undo_count`.
+	UndoneCount   uint32 `protobuf:"varint,112,opt,name=undone_count,json=undoneCount,proto3" json:"undone_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1333,11 +1320,25 @@ func (x *JobSummary) GetHolds() []*Hold {
 	return nil
 }
 
-func (x *JobSummary) GetSuspended() bool {
+func (x *JobSummary) GetAwaited() *AwaitedStep {
 	if x != nil {
-		return x.Suspended
+		return x.Awaited
 	}
-	return false
+	return nil
+}
+
+func (x *JobSummary) GetUndoCount() uint32 {
+	if x != nil {
+		return x.UndoCount
+	}
+	return 0
+}
+
+func (x *JobSummary) GetUndoneCount() uint32 {
+	if x != nil {
+		return x.UndoneCount
+	}
+	return 0
 }
 
 // The parameters of `SearchFulltext`.
@@ -1696,7 +1697,7 @@ type CountJobsRequest struct {
 	// Selects the jobs to count. By default all jobs are counted.
 	Filter *SearchFilter `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-	// `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
+	// `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
 	// separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them
 	// counts once for each. If you omit this list, you get only the total.
 	By []string `protobuf:"bytes,2,rep,name=by,proto3" json:"by,omitempty"`
@@ -1919,7 +1920,7 @@ var File_corvo_v1_search_proto protoreflect.FileDescriptor
 
 const file_corvo_v1_search_proto_rawDesc = "" +
 	"\n" +
-	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb9\x11\n" +
+	"\x15corvo/v1/search.proto\x12\bcorvo.v1\x1a\x1ecorvo/options/v1/options.proto\x1a\x16corvo/v1/explain.proto\x1a\x13corvo/v1/flow.proto\x1a\x13corvo/v1/hold.proto\x1a\x12corvo/v1/job.proto\x1a\x14corvo/v1/queue.proto\x1a\x15corvo/v1/worker.proto\x1a\x1cgoogle/api/annotations.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x88\x11\n" +
 	"\fSearchFilter\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -1965,8 +1966,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xe5\x01\n" +
 	"\thold_kind\x18k \x03(\tB\xc7\x01\x8a\xb5\x18\xc2\x01hd\xa2\x01\xbc\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
 	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\n" +
-	"repetition\x8a\x01\tundeletedR\bholdKind\x12!\n" +
-	"\tsuspended\x18l \x01(\bH\x03R\tsuspended\x88\x01\x01\x12+\n" +
+	"repetition\x8a\x01\tundeletedR\bholdKind\x12+\n" +
 	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12X\n" +
 	"\vwaiting_for\x18\xb5\x01 \x03(\tB6\x8a\xb5\x182hd\xa2\x01-X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04raceR\n" +
 	"waitingFor\x12K\n" +
@@ -1978,9 +1978,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_keyB\f\n" +
-	"\n" +
-	"_suspended\"\xbf\x13\n" +
+	"_limit_key\"\x8e\x13\n" +
 	"\x11SearchJobsRequest\x12\x1c\n" +
 	"\x05queue\x18\x01 \x01(\tB\x06\x8a\xb5\x18\x02@\x02R\x05queue\x12\x14\n" +
 	"\x05state\x18\x02 \x03(\tR\x05state\x12E\n" +
@@ -2026,8 +2024,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\tlimit_key\x18j \x01(\tH\x02R\blimitKey\x88\x01\x01\x12\xe5\x01\n" +
 	"\thold_kind\x18k \x03(\tB\xc7\x01\x8a\xb5\x18\xc2\x01hd\xa2\x01\xbc\x01X\x01\x8a\x01\boperator\x8a\x01\ahandler\x8a\x01\x06policy\x8a\x01\x0emax_iterations\x8a\x01\bmax_cost\x8a\x01\x06budget\x8a\x01\n" +
 	"job_budget\x8a\x01\vreservation\x8a\x01\runknown_limit\x8a\x01\x0ffailed_sequence\x8a\x01\bquestion\x8a\x01\brejected\x8a\x01\bimported\x8a\x01\n" +
-	"repetition\x8a\x01\tundeletedR\bholdKind\x12!\n" +
-	"\tsuspended\x18l \x01(\bH\x03R\tsuspended\x88\x01\x01\x12+\n" +
+	"repetition\x8a\x01\tundeletedR\bholdKind\x12+\n" +
 	"\fwaiting_step\x18\xb4\x01 \x01(\tB\a\x8a\xb5\x18\x03`\xff\x01R\vwaitingStep\x12X\n" +
 	"\vwaiting_for\x18\xb5\x01 \x03(\tB6\x8a\xb5\x182hd\xa2\x01-X\x01\x8a\x01\x06signal\x8a\x01\x05sleep\x8a\x01\bquestion\x8a\x01\x05child\x8a\x01\x04raceR\n" +
 	"waitingFor\x12K\n" +
@@ -2046,9 +2043,7 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\f_attempt_minB\x0e\n" +
 	"\f_attempt_maxB\f\n" +
 	"\n" +
-	"_limit_keyB\f\n" +
-	"\n" +
-	"_suspended\"\xda\x02\n" +
+	"_limit_key\"\xda\x02\n" +
 	"\x12SearchJobsResponse\x120\n" +
 	"\x04jobs\x18\x01 \x03(\v2\x14.corvo.v1.JobSummaryB\x06\x8a\xb5\x18\x02\x18\x01R\x04jobs\x12\x1c\n" +
 	"\x05total\x18\x02 \x01(\x03B\x06\x8a\xb5\x18\x02\x18\x01R\x05total\x12\x16\n" +
@@ -2060,7 +2055,8 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x0etotal_at_least\x18d \x01(\bR\ftotalAtLeast\x12\x18\n" +
 	"\apartial\x18e \x01(\bR\apartial\x12\x1c\n" +
 	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\x12.\n" +
-	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xe4\t\n" +
+	"\x0fdamaged_job_ids\x18f \x03(\tB\x06\x8a\xb5\x18\x02@\x03R\rdamagedJobIds\"\xb9\n" +
+	"\n" +
 	"\n" +
 	"JobSummary\x12\x18\n" +
 	"\x02id\x18\x01 \x01(\tB\b\x8a\xb5\x18\x04\x18\x01@\x03R\x02id\x12\x1c\n" +
@@ -2100,8 +2096,11 @@ const file_corvo_v1_search_proto_rawDesc = "" +
 	"\x03why\x18j \x01(\v2\x17.corvo.v1.ExplainReasonR\x03why\x12*\n" +
 	"\x05agent\x18k \x01(\v2\x14.corvo.v1.AgentStateR\x05agent\x12\"\n" +
 	"\x04flow\x18l \x01(\v2\x0e.corvo.v1.FlowR\x04flow\x12$\n" +
-	"\x05holds\x18m \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12\x1c\n" +
-	"\tsuspended\x18n \x01(\bR\tsuspendedB\r\n" +
+	"\x05holds\x18m \x03(\v2\x0e.corvo.v1.HoldR\x05holds\x12/\n" +
+	"\aawaited\x18n \x01(\v2\x15.corvo.v1.AwaitedStepR\aawaited\x12\x1d\n" +
+	"\n" +
+	"undo_count\x18o \x01(\rR\tundoCount\x12!\n" +
+	"\fundone_count\x18p \x01(\rR\vundoneCountB\r\n" +
 	"\v_chain_step\"d\n" +
 	"\x15SearchFulltextRequest\x12\x17\n" +
 	"\x01q\x18\x01 \x01(\tB\t\x8a\xb5\x18\x05X\x01`\xe8\aR\x01q\x12\x14\n" +
@@ -2189,6 +2188,7 @@ var file_corvo_v1_search_proto_goTypes = []any{
 	(*AgentState)(nil),             // 17: corvo.v1.AgentState
 	(*Flow)(nil),                   // 18: corvo.v1.Flow
 	(*Hold)(nil),                   // 19: corvo.v1.Hold
+	(*AwaitedStep)(nil),            // 20: corvo.v1.AwaitedStep
 }
 var file_corvo_v1_search_proto_depIdxs = []int32{
 	12, // 0: corvo.v1.SearchFilter.tags:type_name -> corvo.v1.SearchFilter.TagsEntry
@@ -2230,24 +2230,25 @@ var file_corvo_v1_search_proto_depIdxs = []int32{
 	17, // 36: corvo.v1.JobSummary.agent:type_name -> corvo.v1.AgentState
 	18, // 37: corvo.v1.JobSummary.flow:type_name -> corvo.v1.Flow
 	19, // 38: corvo.v1.JobSummary.holds:type_name -> corvo.v1.Hold
-	6,  // 39: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
-	15, // 40: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
-	14, // 41: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
-	0,  // 42: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
-	11, // 43: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
-	1,  // 44: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
-	9,  // 45: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
-	4,  // 46: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
-	7,  // 47: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
-	2,  // 48: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
-	10, // 49: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
-	5,  // 50: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
-	8,  // 51: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
-	48, // [48:52] is the sub-list for method output_type
-	44, // [44:48] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	20, // 39: corvo.v1.JobSummary.awaited:type_name -> corvo.v1.AwaitedStep
+	6,  // 40: corvo.v1.SearchFulltextResponse.results:type_name -> corvo.v1.FulltextResult
+	15, // 41: corvo.v1.FulltextResult.state:type_name -> corvo.v1.JobState
+	14, // 42: corvo.v1.FulltextResult.created_at:type_name -> google.protobuf.Timestamp
+	0,  // 43: corvo.v1.CountJobsRequest.filter:type_name -> corvo.v1.SearchFilter
+	11, // 44: corvo.v1.CountJobsResponse.counts:type_name -> corvo.v1.JobCount
+	1,  // 45: corvo.v1.SearchService.SearchJobs:input_type -> corvo.v1.SearchJobsRequest
+	9,  // 46: corvo.v1.SearchService.CountJobs:input_type -> corvo.v1.CountJobsRequest
+	4,  // 47: corvo.v1.SearchService.SearchFulltext:input_type -> corvo.v1.SearchFulltextRequest
+	7,  // 48: corvo.v1.SearchService.RebuildView:input_type -> corvo.v1.RebuildViewRequest
+	2,  // 49: corvo.v1.SearchService.SearchJobs:output_type -> corvo.v1.SearchJobsResponse
+	10, // 50: corvo.v1.SearchService.CountJobs:output_type -> corvo.v1.CountJobsResponse
+	5,  // 51: corvo.v1.SearchService.SearchFulltext:output_type -> corvo.v1.SearchFulltextResponse
+	8,  // 52: corvo.v1.SearchService.RebuildView:output_type -> corvo.v1.RebuildViewResponse
+	49, // [49:53] is the sub-list for method output_type
+	45, // [45:49] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_corvo_v1_search_proto_init() }
@@ -2259,6 +2260,7 @@ func file_corvo_v1_search_proto_init() {
 	file_corvo_v1_flow_proto_init()
 	file_corvo_v1_hold_proto_init()
 	file_corvo_v1_job_proto_init()
+	file_corvo_v1_queue_proto_init()
 	file_corvo_v1_worker_proto_init()
 	file_corvo_v1_search_proto_msgTypes[0].OneofWrappers = []any{}
 	file_corvo_v1_search_proto_msgTypes[1].OneofWrappers = []any{}

@@ -381,6 +381,12 @@ type StatsPoint struct {
 	Retrying int64 `protobuf:"varint,12,opt,name=retrying,proto3" json:"retrying,omitempty"`
 	// The number of scheduled jobs at the start of the interval. It is set only if you request a single queue.
 	Scheduled int64 `protobuf:"varint,13,opt,name=scheduled,proto3" json:"scheduled,omitempty"`
+	// The number of waiting workflows at the start of the interval. It is set only if you request a single queue.
+	Waiting int64 `protobuf:"varint,16,opt,name=waiting,proto3" json:"waiting,omitempty"`
+	// The number of workflows that were rolling back at that time. It is set only if you request a single queue.
+	RollingBack int64 `protobuf:"varint,17,opt,name=rolling_back,json=rollingBack,proto3" json:"rolling_back,omitempty"`
+	// The number of parked workflows at that time. It is set only if you request a single queue.
+	Parked int64 `protobuf:"varint,18,opt,name=parked,proto3" json:"parked,omitempty"`
 	// A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket. The response's
 	// `bounds_ms` gives the buckets' upper bounds in milliseconds.
 	Wait []int64 `protobuf:"varint,14,rep,packed,name=wait,proto3" json:"wait,omitempty"`
@@ -508,6 +514,27 @@ func (x *StatsPoint) GetRetrying() int64 {
 func (x *StatsPoint) GetScheduled() int64 {
 	if x != nil {
 		return x.Scheduled
+	}
+	return 0
+}
+
+func (x *StatsPoint) GetWaiting() int64 {
+	if x != nil {
+		return x.Waiting
+	}
+	return 0
+}
+
+func (x *StatsPoint) GetRollingBack() int64 {
+	if x != nil {
+		return x.RollingBack
+	}
+	return 0
+}
+
+func (x *StatsPoint) GetParked() int64 {
+	if x != nil {
+		return x.Parked
 	}
 	return 0
 }
@@ -1173,7 +1200,7 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\bboundsMs\x126\n" +
 	"\x11oldest_pending_ms\x18\x03 \x01(\x03B\n" +
 	"\x8a\xb5\x18\x06\x18\x012\x02msR\x0foldestPendingMs\x12\x1c\n" +
-	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xd9\x03\n" +
+	"\tlog_index\x18\xc0\x01 \x01(\x04R\blogIndex\"\xae\x04\n" +
 	"\n" +
 	"StatsPoint\x122\n" +
 	"\x02at\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampB\x06\x8a\xb5\x18\x02\x18\x01R\x02at\x12#\n" +
@@ -1189,7 +1216,10 @@ const file_corvo_v1_stats_proto_rawDesc = "" +
 	" \x01(\x03R\x06active\x12\x12\n" +
 	"\x04held\x18\v \x01(\x03R\x04held\x12\x1a\n" +
 	"\bretrying\x18\f \x01(\x03R\bretrying\x12\x1c\n" +
-	"\tscheduled\x18\r \x01(\x03R\tscheduled\x12\x12\n" +
+	"\tscheduled\x18\r \x01(\x03R\tscheduled\x12\x18\n" +
+	"\awaiting\x18\x10 \x01(\x03R\awaiting\x12!\n" +
+	"\frolling_back\x18\x11 \x01(\x03R\vrollingBack\x12\x16\n" +
+	"\x06parked\x18\x12 \x01(\x03R\x06parked\x12\x12\n" +
 	"\x04wait\x18\x0e \x03(\x03R\x04wait\x12\x10\n" +
 	"\x03run\x18\x0f \x03(\x03R\x03run\"j\n" +
 	"\x16ListErrorGroupsRequest\x12\x1c\n" +

@@ -80,11 +80,13 @@ class PreviewBulkRequest(_message.Message):
     __slots__ = ()
     ACTION_FIELD_NUMBER: _ClassVar[int]
     FILTER_FIELD_NUMBER: _ClassVar[int]
+    FORCE_FIELD_NUMBER: _ClassVar[int]
     MIN_INDEX_FIELD_NUMBER: _ClassVar[int]
     action: str
     filter: _search_pb2.SearchFilter
+    force: bool
     min_index: int
-    def __init__(self, action: _Optional[str] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., min_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, action: _Optional[str] = ..., filter: _Optional[_Union[_search_pb2.SearchFilter, _Mapping]] = ..., force: _Optional[bool] = ..., min_index: _Optional[int] = ...) -> None: ...
 
 class PreviewBulkResponse(_message.Message):
     __slots__ = ()
@@ -112,13 +114,11 @@ class BulkGroup(_message.Message):
     STATE_FIELD_NUMBER: _ClassVar[int]
     COUNT_FIELD_NUMBER: _ClassVar[int]
     HOLD_KIND_FIELD_NUMBER: _ClassVar[int]
-    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
     queue: str
     state: str
     count: int
     hold_kind: str
-    suspended: bool
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[str] = ..., count: _Optional[int] = ..., hold_kind: _Optional[str] = ..., suspended: _Optional[bool] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[str] = ..., count: _Optional[int] = ..., hold_kind: _Optional[str] = ...) -> None: ...
 
 class GetBulkTaskRequest(_message.Message):
     __slots__ = ()

@@ -57,7 +57,7 @@ class QueueService(Protocol):
 
     async def list_waiting_steps(self, request: ListWaitingStepsRequest, ctx: RequestContext[ListWaitingStepsRequest, ListWaitingStepsResponse], /) -> ListWaitingStepsResponse:
         """
-        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
         steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
         method does not need the search index.
         """
@@ -459,7 +459,7 @@ class QueueServiceClient(ConnectClient):
         use_get: bool = False,
     ) -> ListWaitingStepsResponse:
         """
-        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
         steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
         method does not need the search index.
         """
@@ -831,7 +831,7 @@ class QueueServiceSync(Protocol):
 
     def list_waiting_steps(self, request: ListWaitingStepsRequest, ctx: RequestContext[ListWaitingStepsRequest, ListWaitingStepsResponse], /) -> ListWaitingStepsResponse:
         """
-        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
         steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
         method does not need the search index.
         """
@@ -1231,7 +1231,7 @@ class QueueServiceClientSync(ConnectClientSync):
         use_get: bool = False,
     ) -> ListWaitingStepsResponse:
         """
-        Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
         steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
         method does not need the search index.
         """

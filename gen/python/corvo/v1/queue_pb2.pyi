@@ -59,8 +59,9 @@ class Queue(_message.Message):
     TEXT_INDEX_FIELD_NUMBER: _ClassVar[int]
     UNFINISHED_BYTES_FIELD_NUMBER: _ClassVar[int]
     FINISHED_BYTES_FIELD_NUMBER: _ClassVar[int]
-    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
-    DELAYED_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FIELD_NUMBER: _ClassVar[int]
+    ROLLING_BACK_FIELD_NUMBER: _ClassVar[int]
+    PARKED_FIELD_NUMBER: _ClassVar[int]
     PAUSED_BY_PATTERN_FIELD_NUMBER: _ClassVar[int]
     name: str
     paused: bool
@@ -91,10 +92,19 @@ class Queue(_message.Message):
     text_index: bool
     unfinished_bytes: int
     finished_bytes: int
-    suspended: int
-    delayed: int
+    waiting: int
+    rolling_back: int
+    parked: int
     paused_by_pattern: str
-    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., suspended: _Optional[int] = ..., delayed: _Optional[int] = ..., paused_by_pattern: _Optional[str] = ...) -> None: ...
+    def __init__(self, name: _Optional[str] = ..., paused: _Optional[bool] = ..., max_concurrency: _Optional[int] = ..., rate_limit: _Optional[int] = ..., rate_window_ms: _Optional[int] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., cancelled: _Optional[int] = ..., enqueued: _Optional[int] = ..., failed: _Optional[int] = ..., oldest_pending_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., max_depth: _Optional[int] = ..., in_per_second: _Optional[float] = ..., out_per_second: _Optional[float] = ..., workers: _Optional[int] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., trend: _Optional[_Iterable[int]] = ..., max_group_depth: _Optional[int] = ..., ageing_ms: _Optional[int] = ..., retention: _Optional[_Union[Retention, _Mapping]] = ..., text_index: _Optional[bool] = ..., unfinished_bytes: _Optional[int] = ..., finished_bytes: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., paused_by_pattern: _Optional[str] = ...) -> None: ...
+
+class AwaitedStep(_message.Message):
+    __slots__ = ()
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    waiting_for: WaitKind
+    def __init__(self, name: _Optional[str] = ..., waiting_for: _Optional[_Union[WaitKind, str]] = ...) -> None: ...
 
 class WaitingStep(_message.Message):
     __slots__ = ()
@@ -125,14 +135,14 @@ class ListWaitingStepsRequest(_message.Message):
 class ListWaitingStepsResponse(_message.Message):
     __slots__ = ()
     STEPS_FIELD_NUMBER: _ClassVar[int]
-    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    JOBS_FIELD_NUMBER: _ClassVar[int]
     OMITTED_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     steps: _containers.RepeatedCompositeFieldContainer[WaitingStep]
-    suspended: int
+    jobs: int
     omitted: int
     log_index: int
-    def __init__(self, steps: _Optional[_Iterable[_Union[WaitingStep, _Mapping]]] = ..., suspended: _Optional[int] = ..., omitted: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, steps: _Optional[_Iterable[_Union[WaitingStep, _Mapping]]] = ..., jobs: _Optional[int] = ..., omitted: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class Retention(_message.Message):
     __slots__ = ()
@@ -365,7 +375,9 @@ class CountQueuesResponse(_message.Message):
     COMPLETED_FIELD_NUMBER: _ClassVar[int]
     DEAD_FIELD_NUMBER: _ClassVar[int]
     CANCELLED_FIELD_NUMBER: _ClassVar[int]
-    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FIELD_NUMBER: _ClassVar[int]
+    ROLLING_BACK_FIELD_NUMBER: _ClassVar[int]
+    PARKED_FIELD_NUMBER: _ClassVar[int]
     LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
     matched: int
     paused: int
@@ -378,9 +390,11 @@ class CountQueuesResponse(_message.Message):
     completed: int
     dead: int
     cancelled: int
-    suspended: int
+    waiting: int
+    rolling_back: int
+    parked: int
     log_index: int
-    def __init__(self, matched: _Optional[int] = ..., paused: _Optional[int] = ..., paused_patterns: _Optional[_Iterable[str]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ..., suspended: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
+    def __init__(self, matched: _Optional[int] = ..., paused: _Optional[int] = ..., paused_patterns: _Optional[_Iterable[str]] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., scheduled: _Optional[int] = ..., retrying: _Optional[int] = ..., completed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., log_index: _Optional[int] = ...) -> None: ...
 
 class PauseQueuesRequest(_message.Message):
     __slots__ = ()

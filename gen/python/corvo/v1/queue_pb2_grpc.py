@@ -144,7 +144,7 @@ class QueueServiceServicer:
         raise NotImplementedError('Method not implemented!')
 
     def ListWaitingSteps(self, request, context):
-        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+        """Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
         steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
         method does not need the search index.
         """

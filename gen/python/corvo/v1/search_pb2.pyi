@@ -5,6 +5,7 @@ from corvo.v1 import explain_pb2 as _explain_pb2
 from corvo.v1 import flow_pb2 as _flow_pb2
 from corvo.v1 import hold_pb2 as _hold_pb2
 from corvo.v1 import job_pb2 as _job_pb2
+from corvo.v1 import queue_pb2 as _queue_pb2
 from corvo.v1 import worker_pb2 as _worker_pb2
 from google.api import annotations_pb2 as _annotations_pb2
 from google.protobuf import timestamp_pb2 as _timestamp_pb2
@@ -60,7 +61,6 @@ class SearchFilter(_message.Message):
     LIMIT_NAME_FIELD_NUMBER: _ClassVar[int]
     LIMIT_KEY_FIELD_NUMBER: _ClassVar[int]
     HOLD_KIND_FIELD_NUMBER: _ClassVar[int]
-    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
     WAITING_STEP_FIELD_NUMBER: _ClassVar[int]
     WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
     WAITING_SINCE_AFTER_FIELD_NUMBER: _ClassVar[int]
@@ -100,12 +100,11 @@ class SearchFilter(_message.Message):
     limit_name: str
     limit_key: str
     hold_kind: _containers.RepeatedScalarFieldContainer[str]
-    suspended: bool
     waiting_step: str
     waiting_for: _containers.RepeatedScalarFieldContainer[str]
     waiting_since_after: _timestamp_pb2.Timestamp
     waiting_since_before: _timestamp_pb2.Timestamp
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., suspended: _Optional[bool] = ..., waiting_step: _Optional[str] = ..., waiting_for: _Optional[_Iterable[str]] = ..., waiting_since_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., waiting_since_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., waiting_step: _Optional[str] = ..., waiting_for: _Optional[_Iterable[str]] = ..., waiting_since_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., waiting_since_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ...) -> None: ...
 
 class SearchJobsRequest(_message.Message):
     __slots__ = ()
@@ -151,7 +150,6 @@ class SearchJobsRequest(_message.Message):
     LIMIT_NAME_FIELD_NUMBER: _ClassVar[int]
     LIMIT_KEY_FIELD_NUMBER: _ClassVar[int]
     HOLD_KIND_FIELD_NUMBER: _ClassVar[int]
-    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
     WAITING_STEP_FIELD_NUMBER: _ClassVar[int]
     WAITING_FOR_FIELD_NUMBER: _ClassVar[int]
     WAITING_SINCE_AFTER_FIELD_NUMBER: _ClassVar[int]
@@ -198,7 +196,6 @@ class SearchJobsRequest(_message.Message):
     limit_name: str
     limit_key: str
     hold_kind: _containers.RepeatedScalarFieldContainer[str]
-    suspended: bool
     waiting_step: str
     waiting_for: _containers.RepeatedScalarFieldContainer[str]
     waiting_since_after: _timestamp_pb2.Timestamp
@@ -210,7 +207,7 @@ class SearchJobsRequest(_message.Message):
     min_index: int
     why: bool
     allow_partial: bool
-    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., suspended: _Optional[bool] = ..., waiting_step: _Optional[str] = ..., waiting_for: _Optional[_Iterable[str]] = ..., waiting_since_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., waiting_since_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., sort: _Optional[str] = ..., order: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ..., why: _Optional[bool] = ..., allow_partial: _Optional[bool] = ...) -> None: ...
+    def __init__(self, queue: _Optional[str] = ..., state: _Optional[_Iterable[str]] = ..., priority: _Optional[str] = ..., tags: _Optional[_Mapping[str, str]] = ..., payload_contains: _Optional[str] = ..., payload_jq: _Optional[str] = ..., created_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., scheduled_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., expire_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., attempt_min: _Optional[int] = ..., attempt_max: _Optional[int] = ..., unique_key: _Optional[str] = ..., idempotency_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., has_errors: _Optional[bool] = ..., error_contains: _Optional[str] = ..., job_id_prefix: _Optional[str] = ..., error_group: _Optional[str] = ..., queue_prefix: _Optional[str] = ..., agent: _Optional[bool] = ..., group: _Optional[str] = ..., sequence: _Optional[str] = ..., limit_name: _Optional[str] = ..., limit_key: _Optional[str] = ..., hold_kind: _Optional[_Iterable[str]] = ..., waiting_step: _Optional[str] = ..., waiting_for: _Optional[_Iterable[str]] = ..., waiting_since_after: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., waiting_since_before: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., sort: _Optional[str] = ..., order: _Optional[str] = ..., limit: _Optional[int] = ..., cursor: _Optional[str] = ..., min_index: _Optional[int] = ..., why: _Optional[bool] = ..., allow_partial: _Optional[bool] = ...) -> None: ...
 
 class SearchJobsResponse(_message.Message):
     __slots__ = ()
@@ -265,7 +262,9 @@ class JobSummary(_message.Message):
     AGENT_FIELD_NUMBER: _ClassVar[int]
     FLOW_FIELD_NUMBER: _ClassVar[int]
     HOLDS_FIELD_NUMBER: _ClassVar[int]
-    SUSPENDED_FIELD_NUMBER: _ClassVar[int]
+    AWAITED_FIELD_NUMBER: _ClassVar[int]
+    UNDO_COUNT_FIELD_NUMBER: _ClassVar[int]
+    UNDONE_COUNT_FIELD_NUMBER: _ClassVar[int]
     id: str
     queue: str
     state: _job_pb2.JobState
@@ -295,8 +294,10 @@ class JobSummary(_message.Message):
     agent: _worker_pb2.AgentState
     flow: _flow_pb2.Flow
     holds: _containers.RepeatedCompositeFieldContainer[_hold_pb2.Hold]
-    suspended: bool
-    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., tags_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., error_group: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_error: _Optional[str] = ..., hold_reason: _Optional[str] = ..., held_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., cost_usd: _Optional[float] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., suspended: _Optional[bool] = ...) -> None: ...
+    awaited: _queue_pb2.AwaitedStep
+    undo_count: int
+    undone_count: int
+    def __init__(self, id: _Optional[str] = ..., queue: _Optional[str] = ..., state: _Optional[_Union[_job_pb2.JobState, str]] = ..., payload_json: _Optional[str] = ..., priority: _Optional[int] = ..., attempt: _Optional[int] = ..., max_retries: _Optional[int] = ..., unique_key: _Optional[str] = ..., batch_id: _Optional[str] = ..., worker_id: _Optional[str] = ..., tags_json: _Optional[str] = ..., parent_id: _Optional[str] = ..., chain_id: _Optional[str] = ..., chain_step: _Optional[int] = ..., scheduled_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., created_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., started_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., completed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., failed_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., error_group: _Optional[str] = ..., lease_expires_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., last_error: _Optional[str] = ..., hold_reason: _Optional[str] = ..., held_at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., cost_usd: _Optional[float] = ..., why: _Optional[_Union[_explain_pb2.ExplainReason, _Mapping]] = ..., agent: _Optional[_Union[_worker_pb2.AgentState, _Mapping]] = ..., flow: _Optional[_Union[_flow_pb2.Flow, _Mapping]] = ..., holds: _Optional[_Iterable[_Union[_hold_pb2.Hold, _Mapping]]] = ..., awaited: _Optional[_Union[_queue_pb2.AwaitedStep, _Mapping]] = ..., undo_count: _Optional[int] = ..., undone_count: _Optional[int] = ...) -> None: ...
 
 class SearchFulltextRequest(_message.Message):
     __slots__ = ()

@@ -76,6 +76,9 @@ class StatsPoint(_message.Message):
     HELD_FIELD_NUMBER: _ClassVar[int]
     RETRYING_FIELD_NUMBER: _ClassVar[int]
     SCHEDULED_FIELD_NUMBER: _ClassVar[int]
+    WAITING_FIELD_NUMBER: _ClassVar[int]
+    ROLLING_BACK_FIELD_NUMBER: _ClassVar[int]
+    PARKED_FIELD_NUMBER: _ClassVar[int]
     WAIT_FIELD_NUMBER: _ClassVar[int]
     RUN_FIELD_NUMBER: _ClassVar[int]
     at: _timestamp_pb2.Timestamp
@@ -91,9 +94,12 @@ class StatsPoint(_message.Message):
     held: int
     retrying: int
     scheduled: int
+    waiting: int
+    rolling_back: int
+    parked: int
     wait: _containers.RepeatedScalarFieldContainer[int]
     run: _containers.RepeatedScalarFieldContainer[int]
-    def __init__(self, at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., seconds: _Optional[int] = ..., enqueued: _Optional[int] = ..., started: _Optional[int] = ..., completed: _Optional[int] = ..., failed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., retrying: _Optional[int] = ..., scheduled: _Optional[int] = ..., wait: _Optional[_Iterable[int]] = ..., run: _Optional[_Iterable[int]] = ...) -> None: ...
+    def __init__(self, at: _Optional[_Union[datetime.datetime, _timestamp_pb2.Timestamp, _Mapping]] = ..., seconds: _Optional[int] = ..., enqueued: _Optional[int] = ..., started: _Optional[int] = ..., completed: _Optional[int] = ..., failed: _Optional[int] = ..., dead: _Optional[int] = ..., cancelled: _Optional[int] = ..., pending: _Optional[int] = ..., active: _Optional[int] = ..., held: _Optional[int] = ..., retrying: _Optional[int] = ..., scheduled: _Optional[int] = ..., waiting: _Optional[int] = ..., rolling_back: _Optional[int] = ..., parked: _Optional[int] = ..., wait: _Optional[_Iterable[int]] = ..., run: _Optional[_Iterable[int]] = ...) -> None: ...
 
 class ListErrorGroupsRequest(_message.Message):
     __slots__ = ()

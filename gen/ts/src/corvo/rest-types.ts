@@ -216,14 +216,15 @@ export interface Queue {
   text_index?: boolean;
   unfinished_bytes?: number;
   finished_bytes?: number;
-  suspended?: number;
-  delayed?: number;
+  waiting: number;
+  rolling_back: number;
+  parked: number;
   paused_by_pattern?: string;
 }
 
 export interface ListWaitingStepsResponse {
   steps: WaitingStep[];
-  suspended: number;
+  jobs: number;
   omitted?: number;
   log_index?: number;
 }
@@ -278,7 +279,9 @@ export interface CountQueuesResponse {
   completed: number;
   dead: number;
   cancelled: number;
-  suspended: number;
+  waiting: number;
+  rolling_back: number;
+  parked: number;
   log_index?: number;
 }
 
@@ -680,7 +683,7 @@ export interface Job {
   time_limit_ms?: number;
   step_count?: number;
   parent_step?: string;
-  suspended?: boolean;
+  awaited?: AwaitedStep;
   holds?: Hold[];
   idempotency_key?: string;
   callback_of?: JobBatch;
@@ -1501,6 +1504,11 @@ export interface JobArtifact {
   url: string;
 }
 
+export interface AwaitedStep {
+  name: string;
+  waiting_for: string;
+}
+
 export interface Hold {
   id: string;
   kind: string;
@@ -1546,7 +1554,9 @@ export interface JobSummary {
   agent?: AgentState;
   flow?: Flow;
   holds?: Hold[];
-  suspended?: boolean;
+  awaited?: AwaitedStep;
+  undo_count?: number;
+  undone_count?: number;
 }
 
 export interface JobCount {
@@ -1607,7 +1617,6 @@ export interface BulkGroup {
   state: string;
   count: number;
   hold_kind?: string;
-  suspended?: boolean;
 }
 
 export interface BulkItemOutcome {
@@ -1657,6 +1666,9 @@ export interface StatsPoint {
   held?: number;
   retrying?: number;
   scheduled?: number;
+  waiting?: number;
+  rolling_back?: number;
+  parked?: number;
   wait?: number[];
   run?: number[];
 }

@@ -131,7 +131,7 @@ export async function saveDownload(session: Session, path: string, parts: AsyncI
 }
 
 /** The states that a JSON import includes by default. */
-const unfinished = "pending,active,retrying,scheduled,held";
+const unfinished = "pending,active,retrying,scheduled,held,waiting,rolling_back,parked";
 
 function statesGiven(flags: Flags): string {
   const states = (flagValue(flags, "state") ?? unfinished).split(",").map((state) => state.trim());

@@ -9,12 +9,10 @@ import { declared, rpcCommand } from "./rpc-command.js";
 
 const exampleOperation = "bulk_m3w_1";
 
-const needsFromStep = "with completed or compensated steps (use corvo retry with --from-step or --from-start)";
-
 /** Formats the reasons for skipping jobs, like `3 not found, 2 wrong state`. The text is empty if none were skipped. */
 export function skippedText(skipped: Readonly<Record<string, number | string>> | undefined): string {
   return Object.entries(skipped ?? {})
-    .map(([why, count]) => `${count} ${why === "needs_from_step" ? needsFromStep : why.replaceAll("_", " ")}`)
+    .map(([why, count]) => `${count} ${why.replaceAll("_", " ")}`)
     .join(", ");
 }
 

@@ -27,6 +27,7 @@ export const bulk: CommandSpec = {
   mutates: true,
   examples: [
     "corvo search --state dead --output-json | corvo bulk retry",
+    "corvo bulk retry --state parked --yes",
     "corvo bulk cancel --queue emails.send --state pending --yes",
     "corvo bulk move --where 'queue:emails.* age>1d' --to emails.slow --yes",
     `corvo bulk retry --filter '{"queue": "emails.send", "state": ["dead"]}' --dry-run`,
@@ -42,7 +43,10 @@ export const bulk: CommandSpec = {
     },
     { flags: "--to <queue>", description: "queue to move the jobs to (required for move)" },
     { flags: "--priority <name>", description: "new priority for the jobs (required for change_priority)" },
-    { flags: "--force", description: "cancel jobs with steps at once, without letting their handlers undo the steps" },
+    {
+      flags: "--force",
+      description: "cancel or delete workflows at once, and leave their work in place instead of undoing it",
+    },
     { flags: "--expect <n>", description: "change nothing unless the filter matches exactly this many jobs" },
     { flags: "--max <n>", description: "change nothing if the filter matches more than this many jobs" },
     {
@@ -70,7 +74,8 @@ export const bulk: CommandSpec = {
     if (action === "move" && !to)
       throw usageFailure("move needs --to, the target queue", "for example --to emails.slow");
     if (action !== "move" && to !== undefined) throw usageFailure("--to can only be used with the move action");
-    if (action !== "cancel" && flags.force) throw usageFailure("--force can only be used with the cancel action");
+    if (flags.force && action !== "cancel" && action !== "delete")
+      throw usageFailure("--force can only be used with the cancel or delete action");
     const filter = await selectedFilter(session, flags);
     const spread = flagValue(flags, "spread");
     const change = {
@@ -93,7 +98,7 @@ export const bulk: CommandSpec = {
       }
       return exitCodes.ok;
     }
-    const preview = await session.client.call("previewBulk", { action, filter }, waitFor(filter));
+    const preview = await session.client.call("previewBulk", { action, filter, force: flags.force }, waitFor(filter));
     const plan = preview.body;
     checkCount(plan, flags);
     if (session.dryRun) return printDryRun(session, action, preview);
@@ -160,9 +165,8 @@ function checkCount(plan: PreviewBulkResponse, flags: Flags): void {
 }
 
 function groupLines(plan: PreviewBulkResponse): string[] {
-  const lines = plan.groups.slice(0, groupsShown).map(({ queue, state, count, hold_kind, suspended }) => {
-    const cause = [hold_kind, suspended && "suspended"].filter(Boolean).join(", ");
-    return `  ${count.toLocaleString("en-US")} ${state}${cause && ` (${cause})`} in ${queue}`;
+  const lines = plan.groups.slice(0, groupsShown).map(({ queue, state, count, hold_kind }) => {
+    return `  ${count.toLocaleString("en-US")} ${state}${hold_kind ? ` (${hold_kind})` : ""} in ${queue}`;
   });
   const rest = plan.groups.slice(groupsShown).reduce((sum, group) => sum + group.count, 0);
   return rest > 0 ? [...lines, `  ${rest.toLocaleString("en-US")} in other queues and states`] : lines;

@@ -74,10 +74,16 @@ const verbs: Readonly<Record<string, string>> = {
   held: "approve, reject, move, delete",
   scheduled: "retry (runs it now), cancel, hold, move, delete",
   retrying: "retry (runs it now), cancel, hold, move, delete",
+  waiting: "signal, cancel, hold, move, delete",
+  rolling_back: "hold, cancel --force",
+  parked: "retry, cancel, move, delete",
   completed: "retry, move, delete",
   dead: "retry, move, delete",
   cancelled: "retry, move, delete",
 };
+
+/** The options that a workflow's steps can rule out, or make necessary. */
+const stepFields = ["as_new", "from_step", "skip_undo", "undo_anyway", "force"];
 
 /** If the server rejected a request because of the job's state, adds a hint that lists the valid commands. */
 async function addStateHint(session: Session, id: string, rejection: ServerError): Promise<Failure> {
@@ -86,7 +92,7 @@ async function addStateHint(session: Session, id: string, rejection: ServerError
       hint: `to see what the job is waiting for now, and the --hold-id to pass, run: corvo explain ${id}`,
     });
   if (rejection.reason !== "WRONG_STATE") return rejection;
-  if (rejection.field === "from_step" || rejection.field === "force")
+  if (stepFields.includes(rejection.field ?? ""))
     return new Failure(rejection.exitCode, rejection.message, {
       hint: `to list its steps, run: corvo job steps ${id}`,
     });

@@ -1,7 +1,7 @@
 // `corvo enqueue` adds a job, creates a schedule for it, or adds it and waits for its result.
 
 import { type CommandSpec, durationFlagMs, type Flags, flagValue, requestIdFlag } from "../core/command.js";
-import { usageFailure } from "../core/failure.js";
+import { exitCodes, Failure, usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 import { jobFlags, putSchedule, readJob, scheduleFlags } from "../input/job-options.js";
 import { rememberJob } from "../input/jobs.js";
@@ -88,7 +88,14 @@ export const enqueue: CommandSpec = {
 async function printResult(session: Session, id: string, message: string): Promise<number> {
   session.note(message);
   return await waitForCompletion(session, id, session.flags.timeout, (job) => {
-    const result = objectFields(job)?.get("result");
+    const fields = objectFields(job);
+    const result = fields?.get("result");
+    const resultError = fields?.get("result_error");
+    if (resultError !== undefined)
+      throw new Failure(
+        exitCodes.failed,
+        `job ${id} completed, but its result could not be stored: ${JSON.parse(resultError)}`,
+      );
     if (session.outputJson) session.indented(job);
     else if (session.output === "table" || session.output === "wide")
       session.line(result === undefined ? `Job ${id} completed` : unescapeHtmlCharacters(result));

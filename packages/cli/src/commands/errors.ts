@@ -1,6 +1,8 @@
 // `corvo error list` lists groups of similar job errors, and `corvo error` resolves, mutes or annotates a group.
 
+import { responseOf } from "../core/client.js";
 import type { CommandGroup, CommandSpec } from "../core/command.js";
+import { printList } from "../output/listing.js";
 import { rpcCommand } from "./rpc-command.js";
 
 const listErrors = rpcCommand("listErrorGroups", {
@@ -43,6 +45,36 @@ const listErrors = rpcCommand("listErrorGroups", {
   },
 });
 
+const listParked: CommandSpec = {
+  name: "parked",
+  summary: "count the parked workflows by the error that has parked them",
+  list: true,
+  watch: true,
+  examples: ["corvo error parked"],
+  notes: [
+    "When you have fixed a cause, continue its workflows with corvo bulk retry --state parked --error-group GROUP.",
+  ],
+  async run(session) {
+    const [counted, listed] = await Promise.all([
+      session.client.call("countJobs", { filter: { state: ["parked"] }, by: ["error_group"], limit: 100 }),
+      session.client.call("listErrorGroups", { limit: 1000 }),
+    ]);
+    const groups = counted.body.counts.map(({ value: id, count: parked }) => {
+      const group = listed.body.groups.find((one) => one.id === id);
+      return { id, queue: group?.queue, parked, words: group?.words };
+    });
+    printList<(typeof groups)[number]>(session, responseOf(JSON.stringify(groups)), {
+      empty: "No parked workflows",
+      columns: [
+        { title: "GROUP", value: (group) => group.id },
+        { title: "QUEUE", value: (group) => group.queue },
+        { title: "PARKED", value: (group) => group.parked },
+        { title: "CAUSE", value: (group) => group.words },
+      ],
+    });
+  },
+};
+
 const example = "v1:0123456789abcdef";
 
 const setState = (name: string, summary: string, state: string): CommandSpec =>
@@ -60,6 +92,7 @@ export const errorGroup: CommandGroup = {
   summary: "list job errors in groups, and resolve, mute or annotate a group",
   subcommands: [
     listErrors,
+    listParked,
     setState("resolve", "mark an error group as fixed; it reopens if the error occurs again", "resolved"),
     setState("mute", "mute an error group, so that it is no longer flagged for attention", "muted"),
     setState("open", "reopen a resolved or muted error group", "open"),

@@ -184,7 +184,8 @@ function printEvent(session: Session, event: SubscribeEvent, data: string): void
 
 function paintType(session: Session, event: SubscribeEvent, shown: string): string {
   const c = session.colors;
-  if (event.type === "failed" || event.type === "dead" || event.type === "expired") return c.red(shown);
+  if (event.type === "failed" || event.type === "dead" || event.type === "expired" || event.type === "parked")
+    return c.red(shown);
   if (event.type === "completed") return c.green(shown);
   return event.type === "held" || event.type === "retrying" || event.type === "gap" ? c.yellow(shown) : shown;
 }

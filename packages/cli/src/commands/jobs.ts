@@ -5,6 +5,7 @@ import { type CommandSpec, requestIdFlag } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
 import { jobIds } from "../input/jobs.js";
 import { guardQueueName } from "../input/queues.js";
+import { jobStates } from "../input/values.js";
 import { oneLine } from "../output/table.js";
 import { eachJob, onlyOneJob } from "./each-job.js";
 import { confirmRetry } from "./retry-preview.js";
@@ -18,24 +19,26 @@ const subject = (jobs: readonly string[], id: unknown): string => (jobs.length =
 export const retry = rpcCommand("retryJob", {
   command: "retry <job...>",
   summary: "run jobs again",
-  examples: [`corvo retry ${exampleId}`, `corvo retry ${exampleId} --from-start --dry-run`, "corvo retry - < ids.txt"],
+  examples: [`corvo retry ${exampleId}`, `corvo retry ${exampleId} --as-new --dry-run`, "corvo retry - < ids.txt"],
   notes: [
     "A finished job becomes pending again with a full set of attempts. It keeps its result, errors and checkpoint. A scheduled or retrying job becomes pending immediately. A running job loses its lease and returns to the queue, so it can run twice at the same time. In scripts, use --if-state to retry only jobs in the states that you expect.",
-    "A dead or cancelled job keeps its completed steps, and continues after them. A job with steps that has completed, rolled back, or compensated for a failure or cancellation needs --from-step or --from-start. With either flag, a step that runs again gets a new idempotency key if it has completed or may have been undone. The new key lets the step's side effects happen again, so the command lists such steps and asks for confirmation on a terminal. Use --dry-run to see which steps would run again.",
-    "A retried parent continues its child jobs, so retry the parent and not the child.",
+    "A parked, dead or cancelled workflow continues where it stopped, together with its child jobs. If an undo has parked it, that undo runs again, unless you give it up with --skip-undo.",
+    "A workflow that has completed or rolled back can only run again as a new job, with --as-new. Its steps then repeat their side effects, so the command lists them first, and asks for confirmation on a terminal. Add --from-step to keep the results of the earlier steps.",
     "If you retry a rejected job, it is held again until someone approves it. The same applies to a job that finished while it was waiting for a decision, for example because it was cancelled.",
   ],
   prepare({ request }) {
     // Runbooks use this command to free a stuck active job, which the server does only if it is asked to.
-    request.if_state ??= ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"];
+    request.if_state ??= jobStates;
   },
   confirm: confirmRetry,
-  success: (_, { jobs, request }) => `${subject(jobs, request.job_id)} retried`,
-  after({ hold_reason }, { session, request: { job_id } }) {
+  success: ({ new_job_id }, { jobs, request }) =>
+    `${subject(jobs, request.job_id)} retried${new_job_id ? ` as ${new_job_id}` : ""}`,
+  after({ hold_reason, new_job_id }, { session, request }) {
     if (!hold_reason) return;
+    const job_id = new_job_id ?? request.job_id;
     session.note(`The job is held: ${oneLine(hold_reason)}`);
     session.note(`To let it run: corvo approve ${job_id}`);
-    session.note(`To stop it, for example to retry from an earlier step: corvo reject ${job_id}`);
+    session.note(`To stop it: corvo reject ${job_id}`);
   },
 });
 
@@ -48,13 +51,11 @@ export const reject = rpcCommand("rejectJob", {
     "corvo reject - < ids.txt",
   ],
   notes: [
-    "A rejected job becomes dead, and is held again if you retry it. With --revise, the job becomes pending again with a full set of attempts. If you replace the payload or checkpoint of a job with recorded steps, choose which steps run again with --from-step, --from-start or --keep-steps.",
+    "A rejected job becomes dead, and is held again if you retry it. With --revise, the job becomes pending again with a full set of attempts. You cannot replace a workflow's payload.",
     "To reject a question, pass the --hold-id that corvo explain shows with it. The job then continues, and its handler receives the rejection.",
   ],
-  prepare({ request: { revise, payload, checkpoint, from_step, from_start, keep_steps } }) {
+  prepare({ request: { revise, payload, checkpoint } }) {
     if (!revise && (payload || checkpoint)) throw usageFailure("--payload and --checkpoint need --revise");
-    if (!revise && (from_step || from_start || keep_steps))
-      throw usageFailure("--from-step, --from-start and --keep-steps need --revise");
   },
   success: (_, { request }) => `Job ${request.job_id} ${request.revise ? "returned" : "rejected"}`,
 });
@@ -87,7 +88,10 @@ export const deleteJobs = rpcCommand("deleteJob", {
   command: "delete <job...>",
   summary: "delete jobs in any state",
   examples: [`corvo job delete ${exampleId}`, "corvo job delete - < ids.txt"],
-  notes: ["On a terminal, you are asked to confirm before several jobs are deleted. Pass --yes to skip the prompt."],
+  notes: [
+    "An unfinished workflow that has undos needs --force, because they never run. Cancel it instead to roll it back.",
+    "On a terminal, you are asked to confirm before several jobs are deleted. Pass --yes to skip the prompt.",
+  ],
   confirm: ({ session, jobs }) =>
     jobs.length < 2 || session.confirm(`Delete ${jobs.length} jobs?`, { inScripts: true }),
   success: (_, { jobs, request }) => `${subject(jobs, request.job_id)} deleted`,

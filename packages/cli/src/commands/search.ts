@@ -87,6 +87,7 @@ function jobColumns(session: Session): Column<JobSummary>[] {
   const { colors } = session;
   const paints: Record<string, (text: string) => string> = {
     dead: colors.red,
+    parked: colors.red,
     held: colors.yellow,
     active: colors.green,
   };
@@ -100,6 +101,22 @@ function jobColumns(session: Session): Column<JobSummary>[] {
     { title: "KEY", value: (job) => job.unique_key, wide: true },
     { title: "GROUP", value: (job) => job.flow?.group, wide: true },
     { title: "SEQUENCE", value: (job) => job.flow?.sequence?.key, wide: true },
-    { title: "TAGS", value: (job) => (job.tags === undefined ? "-" : JSON.stringify(job.tags)), cut: true, wide: true },
+    { title: "TAGS", value: (job) => (job.tags === undefined ? "-" : JSON.stringify(job.tags)), wide: true },
+    { title: "DETAILS", value: detailsOf, cut: true },
   ];
+}
+
+/** Completes a job's state, as in `waiting` "for signal packed" or `dead` "rolled back". */
+function detailsOf({
+  state,
+  awaited,
+  undo_count: undos = 0,
+  undone_count: undone = 0,
+  last_error,
+}: JobSummary): string {
+  if (state === "waiting" && awaited) return `for ${awaited.waiting_for} ${awaited.name}`;
+  if (state === "rolling_back") return `${undone} of ${undos} undone`;
+  const rollback = undone === undos && state !== "parked" ? "rolled back" : `${undone} of ${undos} undone`;
+  const hasError = state === "parked" || state === "dead";
+  return [undone > 0 && rollback, hasError && last_error].filter(Boolean).join(": ");
 }

@@ -1,8 +1,10 @@
 // The commands for durable steps: `steps` lists a job's steps, and `signal` sends a signal to a job.
 
-import type { StepRecord } from "@corvo/gen/corvo/rest-types.js";
+import type { StepRecord, StepUndo } from "@corvo/gen/corvo/rest-types.js";
 import { type CommandSpec, flagValue, requestIdFlag } from "../core/command.js";
+import { ServerError } from "../core/failure.js";
 import { readSteps } from "../core/job-history.js";
+import type { Session } from "../core/session.js";
 import { singleJobId } from "../input/jobs.js";
 import { readJson } from "../input/json-input.js";
 import { describeHold } from "../output/holds.js";
@@ -15,25 +17,30 @@ const exampleId = "job_18a3f7c2e41b9a000000000c41";
 export const steps: CommandSpec = {
   name: "steps",
   args: "<job>",
-  summary: "list a job's durable steps, and what they are waiting for",
+  summary: "list a workflow's steps, what they are waiting for, and their undos",
   watch: true,
   list: true,
   examples: [`corvo job steps ${exampleId}`, `corvo job steps ${exampleId} -o wide`],
-  notes: ["To run a finished job again from one of its steps, use corvo retry --from-step."],
+  notes: [
+    "A step in a branch has its group and branch in its name, as in prepare/money/charge. The UNDO column shows the queue of the job that would reverse the step, and during a rollback how far that job has come.",
+  ],
   async run(session, [job]) {
     const jobId = await singleJobId(session, job);
     const response = await readSteps(session.client, jobId);
+    const describeUndos = await undoDescriber(session, response.body.steps);
     printList<StepRecord>(session, response, {
       rowsField: "steps",
       empty: "No steps",
+      isInTable: ({ kind }) => kind !== "group" && kind !== "patch",
       columns: [
         { title: "STEP", value: (step) => step.name },
-        { title: "KIND", value: (step) => step.kind },
+        { title: "KIND", value: (step) => step.kind, wide: true },
         { title: "STATE", value: stateOf },
         { title: "STARTED", value: (step) => session.time(step.started_at), wide: true },
-        { title: "DURATION", value: duration, right: true },
+        { title: "DURATION", value: duration, right: true, wide: true },
         { title: "COST", value: (step) => step.usage?.cost_usd?.toFixed(6), right: true, wide: true },
         { title: "CHILD", value: (step) => step.child_job_id, wide: true },
+        { title: "UNDO", value: describeUndos },
         {
           title: "DETAILS",
           value: (step) => (step.state === "open" ? describeWait(step) : describeOutcome(step)),
@@ -47,6 +54,45 @@ export const steps: CommandSpec = {
     if (unread.length > 0) session.note(oneLine(`Unread signals: ${unread.join(", ")}`));
   },
 };
+
+const isDone = ({ state }: StepUndo): boolean => state === "completed" || state === "skipped";
+
+/** Returns the function that fills the UNDO column. It asks the server about the one undo job that is under way. */
+async function undoDescriber(session: Session, steps: readonly StepRecord[]): Promise<(step: StepRecord) => string> {
+  const current = steps.flatMap(({ undos = [] }) => undos).find((undo) => undo.job_id && !isDone(undo));
+  const currentText = current?.job_id && (await describeUndoJob(session, current.job_id));
+  // Undos run in the reverse order of their steps.
+  const next = current && steps.findLast(({ undos }) => undos?.some(({ state }) => state === "recorded"));
+
+  function describe(step: StepRecord, undo: StepUndo): string {
+    if (undo.state === "completed") return `undone by ${undo.job_id}`;
+    if (undo.state === "skipped") return "skipped";
+    if (undo.state !== "recorded") return currentText ?? undo.state;
+    if (current === undefined) return undo.queue;
+    return step.name === next?.name ? "queued next" : "queued";
+  }
+
+  return (step) => {
+    const { undos = [] } = step;
+    const parts = step.irreversible ? ["point of no return"] : [];
+    // A child job can hand over several undos. The latest one that is not done runs first.
+    if (undos.length > 1) parts.push(`${undos.filter(isDone).length} of ${undos.length} undone`);
+    const shown = undos.length === 1 ? undos[0] : undos.findLast((undo) => !isDone(undo));
+    if (shown) parts.push(describe(step, shown));
+    return parts.join(", ");
+  };
+}
+
+async function describeUndoJob(session: Session, job_id: string): Promise<string> {
+  try {
+    const { state, reasons } = (await session.client.call("explainJob", { job_id })).body;
+    return `${job_id} is ${state}${reasons.length > 0 ? `: ${reasons[0].message}` : ""}`;
+  } catch (error) {
+    // The job may have been deleted, or be in a queue that the caller cannot read.
+    if (error instanceof ServerError) return `${job_id}: ${error.message}`;
+    throw error;
+  }
+}
 
 const stateOf = ({ state, reason }: StepRecord): string =>
   state === "failed" && reason && reason !== "exhausted" ? reason.replace("_", " ") : state;
@@ -73,8 +119,9 @@ function describeOutcome(step: StepRecord): string | undefined {
     const answer = step.state === "completed" ? "approved" : "rejected";
     return `${answer}${step.actor ? ` by ${step.actor}` : ""}${step.note ? `: ${step.note}` : ""}`;
   }
+  if (step.reason === "timed_out") return "";
   if (step.signal) return `received signal ${step.signal}: ${result}`;
-  return step.error ?? result;
+  return step.error ?? result ?? "";
 }
 
 export const signal: CommandSpec = {

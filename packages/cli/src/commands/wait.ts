@@ -9,6 +9,7 @@ import { failureText, type Session } from "../core/session.js";
 import { jobIds, jobsNote } from "../input/jobs.js";
 import { deadlineMs, jobStates, parseChoice } from "../input/values.js";
 import { describeHold } from "../output/holds.js";
+import { oneLine } from "../output/table.js";
 import { unescapeHtmlCharacters } from "../text/json.js";
 
 /** The maximum number of jobs whose events are followed. If there are more, they are only polled. */
@@ -28,6 +29,8 @@ interface Waiting {
   failures: Failure[];
   /** The IDs of the holds that the user has already been told about. */
   reportedHolds: Set<string>;
+  /** The IDs of the jobs that were parked when they were last checked. */
+  parked: Set<string>;
 }
 
 export const wait: CommandSpec = {
@@ -60,7 +63,14 @@ export const wait: CommandSpec = {
     const timeout = flagValue(flags, "timeout");
     const endMs = deadlineMs(session, timeout);
     const ids = await jobIds(session, args);
-    const waiting: Waiting = { ids: new Set(ids), until, met: 0, failures: [], reportedHolds: new Set() };
+    const waiting: Waiting = {
+      ids: new Set(ids),
+      until,
+      met: 0,
+      failures: [],
+      reportedHolds: new Set(),
+      parked: new Set(),
+    };
     return await waitFor(session, waiting, endMs);
   },
 };
@@ -75,7 +85,15 @@ export async function waitForCompletion(
   const endMs = deadlineMs(session, timeout);
   return await waitFor(
     session,
-    { ids: new Set([id]), until: "completed", met: 0, failures: [], reportedHolds: new Set(), print },
+    {
+      ids: new Set([id]),
+      until: "completed",
+      met: 0,
+      failures: [],
+      reportedHolds: new Set(),
+      parked: new Set(),
+      print,
+    },
     endMs,
   );
 }
@@ -126,6 +144,7 @@ async function checkJob(session: Session, waiting: Waiting, id: string, first: b
   }
   const job = JSON.parse(response) as Job;
   if (job.state === "held") reportHolds(session, waiting, job);
+  reportParking(session, waiting, job);
   if (job.state === waiting.until || (waiting.until === "finished" && finalStates.includes(job.state)))
     return reportSuccess(session, waiting, job, response);
   if (finalStates.includes(job.state)) return reportFailure(session, waiting, id, failureOf(job, waiting.until));
@@ -136,6 +155,13 @@ function reportHolds(session: Session, { reportedHolds }: Waiting, { id, holds =
     if (!reportedHolds.has(hold.id)) session.note(`note: job ${id} is held\n${describeHold(id, hold)}`);
     reportedHolds.add(hold.id);
   }
+}
+
+/** A parked job is unfinished, so the wait goes on, although it needs a person. */
+function reportParking(session: Session, { parked }: Waiting, { id, state, errors }: Job): void {
+  if (state !== "parked") return void parked.delete(id);
+  if (!parked.has(id)) session.note(`note: job ${id} is parked: ${oneLine(errors?.at(-1)?.error ?? "")}`);
+  parked.add(id);
 }
 
 function reportSuccess(session: Session, waiting: Waiting, job: Job, response: string): void {

@@ -85,6 +85,15 @@ function attentionFindings({ kind, message = "", jobs }: Attention): Finding[] {
           "docs/operations/troubleshooting.md#jobs-are-dying",
         ),
       ];
+    case "parked":
+      return [
+        warn(
+          "queues",
+          message,
+          "corvo error parked lists the causes",
+          "docs/operations/troubleshooting.md#workflows-are-parked",
+        ),
+      ];
     case "growing":
       return [
         warn("queues", message, "start more workers", "docs/operations/troubleshooting.md#jobs-are-waiting-too-long"),

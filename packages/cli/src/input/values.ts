@@ -7,7 +7,19 @@ import { durationFlagMs, type Flags } from "../core/command.js";
 import { usageFailure } from "../core/failure.js";
 import type { Session } from "../core/session.js";
 
-export const jobStates = ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled"];
+export const jobStates = [
+  "pending",
+  "active",
+  "held",
+  "completed",
+  "retrying",
+  "dead",
+  "cancelled",
+  "scheduled",
+  "waiting",
+  "rolling_back",
+  "parked",
+];
 export const priorities = ["critical", "high", "normal", "3", "4", "5", "6", "7", "8", "9"];
 
 /** Checks that a time is in RFC 3339 format, with seconds and an offset, and returns it unchanged. */

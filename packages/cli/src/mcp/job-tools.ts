@@ -212,7 +212,8 @@ function taskFields(job: Partial<Job> & Pick<Job, "id">) {
   return { taskId: job.id, createdAt, lastUpdatedAt, ttlMs: null, pollIntervalMs: 1000 };
 }
 
-function resultOf({ id, state, result, resultJson, errors }: TaskJob): CallToolResult {
+function resultOf({ id, state, result, resultJson, result_error, errors }: TaskJob): CallToolResult {
+  if (result_error) return errorResult(`The job ${id} completed, but its result could not be stored: ${result_error}`);
   if (state === "dead") return errorResult(`The job ${id} failed: ${errors?.at(-1)?.error ?? "it was rejected"}`);
   return textResult(typeof result === "string" ? result : resultJson);
 }

@@ -67,7 +67,6 @@ const tools: Record<string, Tool> = {
         "queue",
         "state",
         "hold_kind",
-        "suspended",
         "waiting_step",
         "waiting_for",
         "waiting_since_before",
@@ -110,7 +109,7 @@ const tools: Record<string, Tool> = {
   ),
   cancel_job: apiTool(
     "cancelJob",
-    "Cancels an unfinished job and the child jobs of its steps. Their handlers can first undo their steps, unless you set force.",
+    "Cancels an unfinished job and the child jobs of its steps. A workflow first runs its undos, unless you set force.",
     ["job_id", "note", "force"],
   ),
   signal_job: apiTool("signalJob", "Sends a signal to a job. Give either job_id, or queue and unique_key.", [
@@ -139,14 +138,33 @@ export function registerOperatorTools(server: McpServer, client: Client, allowWr
 
 async function overview(client: Client): Promise<string> {
   const queues = (await client.call("listQueues")).body;
-  const states = ["pending", "active", "scheduled", "retrying", "held", "completed", "dead", "cancelled"] as const;
+  const states = [
+    "pending",
+    "active",
+    "scheduled",
+    "retrying",
+    "held",
+    "waiting",
+    "rolling_back",
+    "parked",
+    "completed",
+    "dead",
+    "cancelled",
+  ] as const;
   return JSON.stringify({
     queues: queues.length,
     jobs: Object.fromEntries(states.map((state) => [state, queues.reduce((sum, queue) => sum + queue[state], 0)])),
-    suspended: queues.reduce((sum, queue) => sum + (queue.suspended ?? 0), 0),
     needs_attention: queues
-      .filter(({ paused, dead, held, why }) => paused || dead > 0 || held > 0 || why)
-      .map(({ name, paused, pending, held, dead, why }) => ({ name, paused, pending, held, dead, why: why?.message })),
+      .filter(({ paused, dead, held, parked, why }) => paused || dead + held + parked > 0 || why)
+      .map(({ name, paused, pending, held, parked, dead, why }) => ({
+        name,
+        paused,
+        pending,
+        held,
+        parked,
+        dead,
+        why: why?.message,
+      })),
   });
 }
 

@@ -16,6 +16,8 @@ export interface Listing<Row> {
   empty: string;
   /** Returns the line that Corvo 0.3 prints for a row. It replaces the table, unless the user selects columns. */
   plain?(row: Row): string;
+  /** Returns false for a row that only the detailed formats show, and the ordinary table leaves out. */
+  isInTable?(row: Row): boolean;
 }
 
 /** Prints a list in the requested format: `-o table|wide|json|ndjson|yaml|csv|name`, `--fields`, `--output-json`. */
@@ -55,7 +57,8 @@ export class RowPrinter<Row> {
     if (listing.plain && session.output === "table" && !session.fields) return session.lines(rows.map(listing.plain));
     const columns = this.columns();
     if (session.output === "csv") return printCsv(session, columns, rows, first);
-    printTable(session, columns, rows, this.widths);
+    const shown = session.output === "table" && listing.isInTable ? rows.filter(listing.isInTable) : rows;
+    printTable(session, columns, shown, this.widths);
   }
 
   /** Reports an empty list. Call this after the last rows. */

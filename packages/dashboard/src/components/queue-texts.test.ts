@@ -16,7 +16,7 @@ const since = (seconds: number) => timestampFromMs(nowMs - seconds * 1000);
 it("says in words how a queue does", () => {
   const limit = { code: Code.CONCURRENCY_LIMIT, limit: 50n, current: 50n };
   expect(status({})).toEqual(["idle", false]);
-  expect(status({ scheduled: 2n, suspended: 2n })).toEqual(["workflows in progress", false]);
+  expect(status({ waiting: 2n })).toEqual(["workflows in progress", false]);
   expect(status({ inPerSecond: 2, outPerSecond: 2 })).toEqual(["healthy", false]);
   expect(status({ active: 3n, pending: 2n, oldestPendingAt: since(1), inPerSecond: 9 })).toEqual(["healthy", false]);
   expect(status({ pending: 2n, oldestPendingAt: since(90), why: { code: Code.NO_WORKER } })).toEqual([

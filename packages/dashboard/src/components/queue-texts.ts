@@ -88,7 +88,7 @@ function statusFromNumbers(queue: Queue, nowMs: number): QueueStatus {
       rank: 1,
       needsAttention: false,
     };
-  if (isIdle && queue.suspended > 0n) return { text: "workflows in progress", rank: 0, needsAttention: false };
+  if (isIdle && queue.waiting > 0n) return { text: "workflows in progress", rank: 0, needsAttention: false };
   return { text: isIdle ? "idle" : "healthy", rank: 0, needsAttention: false };
 }
 

@@ -5,7 +5,6 @@ import { msOf } from "./time.js";
 
 const skipReasons: Readonly<Record<string, string>> = {
   wrong_state: "already in another state",
-  needs_from_step: "completed or compensated, so retry each from a step or from the start",
 };
 
 /** Describes what a bulk operation has done, and why it skipped jobs. */

@@ -89,8 +89,8 @@ export class FeedChunks {
 
 /** The fixed part of an unfinished job's record has the header, 7 doubles and 10 integers. */
 export const liveFixedBytes = feedHeaderBytes + 7 * 8 + 10 * 4;
-/** The fixed part of a queue's record has the header, 9 doubles and 2 integers. */
-export const queueFixedBytes = feedHeaderBytes + 9 * 8 + 8;
+/** The fixed part of a queue's record has the header, 12 doubles and 2 integers. */
+export const queueFixedBytes = feedHeaderBytes + 12 * 8 + 8;
 /** The fixed part of a finished job's record has the header, 2 doubles and 4 integers. */
 export const finishedFixedBytes = feedHeaderBytes + 2 * 8 + 4 * 4;
 
@@ -165,10 +165,11 @@ export function putQueue(chunks: FeedChunks, into: FeedChunk[], queue: Queue): v
   const chunk = chunks.room(into, size);
   const at = chunk.begin(FeedKind.queue, size);
   let d = (at >> 3) + 1;
-  const { completed, dead, cancelled, active, held, retrying, scheduled } = queue;
+  const { completed, dead, cancelled, active, held, retrying, scheduled, waiting, rollingBack, parked } = queue;
   const pending = queue.pending + queue.blocked;
-  for (const value of [queue.serial, pending, active, held, completed, retrying, dead, cancelled, scheduled])
-    chunk.f64[d++] = value;
+  // The counts are in the order of the states' numbers.
+  const counts = [pending, active, held, completed, retrying, dead, cancelled, scheduled, waiting, rollingBack, parked];
+  for (const value of [queue.serial, ...counts]) chunk.f64[d++] = value;
   chunk.i32[d << 1] = queue.nameBytes.length;
   chunk.i32[(d << 1) + 1] = Number(queue.hasTextIndex);
   chunk.u8.set(queue.nameBytes, at + queueFixedBytes);

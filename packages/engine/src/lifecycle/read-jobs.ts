@@ -2,6 +2,7 @@
 
 import { ArchivedJobReader, JobDocumentReader, JobFailureReader } from "@corvo/gen/corvo/internal/v1/job_fast.js";
 import type { Hold } from "@corvo/gen/corvo/v1/hold_pb.js";
+import type { WaitKind } from "@corvo/gen/corvo/v1/queue_pb.js";
 import {
   AgentConfigReader,
   ChainReader,
@@ -25,7 +26,6 @@ import { cancellingFlag } from "./cancellation.js";
 import { priorityOf } from "./enqueue.js";
 import { baseDelayMs, maxDelayMs } from "./fail.js";
 import { holdsIn, rulesOf } from "./holds.js";
-import { suspendedFlag } from "./suspension.js";
 
 /** One failed attempt of a job. */
 export interface FailureRecord {
@@ -93,8 +93,8 @@ export interface JobRecord {
   /** A child's encoded `Lineage`. */
   lineage?: Uint8Array;
   stepCount: number;
-  /** Whether the job is waiting for its steps without occupying a worker. */
-  suspended: boolean;
+  /** The step at which the job has been waiting longest, if it is waiting without a worker. */
+  awaited?: { name: string; waitingFor: WaitKind };
   /** Whether the job has been asked to cancel, and its handler has yet to undo its steps. */
   cancelling: boolean;
   batchId: string;
@@ -164,7 +164,8 @@ export function liveRecord(s: State, tenant: Tenant, row: number): JobRecord {
   record.queue = nameFor(tenant, queue);
   record.attempt = jobs.attempt(row);
   record.stepCount = s.hooks.countSteps.first(jobs.flags(row), s, row) ?? 0;
-  record.suspended = jobs.hasFlag(row, suspendedFlag);
+  const awaited = s.waitingSteps.longestOf(row);
+  record.awaited = awaited && { name: awaited.name, waitingFor: awaited.kind };
   record.cancelling = jobs.hasFlag(row, cancellingFlag);
   record.startedMs = jobs.startedMs(row);
   record.failedMs = jobs.failedMs(row);
@@ -281,7 +282,6 @@ function recordOf(shown: Shown, seq: number, createdMs: number, state: number, s
     parentId: textOf(source, r.parentIdStart, r.parentIdEnd),
     parentStep: "",
     stepCount: 0,
-    suspended: false,
     cancelling: false,
     batchId: textOf(source, r.batchIdStart, r.batchIdEnd),
     chainId: chainNameFor(shown.s, shown.tenant, shown.home, textOf(source, r.chainIdStart, r.chainIdEnd)),

@@ -30,9 +30,9 @@ export interface QueueRecord extends QueueSettings {
   completed: number;
   dead: number;
   scheduled: number;
-  /** Suspended jobs also count as scheduled or held. The scheduled jobs that are not suspended are delayed. */
-  suspended: number;
-  delayed: number;
+  waiting: number;
+  rollingBack: number;
+  parked: number;
   retrying: number;
   cancelled: number;
   /** The number of stored jobs in all states. */
@@ -61,7 +61,8 @@ export function settingsOf(s: State, queue: Queue) {
 }
 
 export function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
-  const live = q.pending + q.blocked + q.active + q.held + q.retrying + q.scheduled;
+  const live =
+    q.pending + q.blocked + q.active + q.held + q.retrying + q.scheduled + q.waiting + q.rollingBack + q.parked;
   const settings = settingsOf(s, q);
   return {
     name: nameFor(tenant, q),
@@ -76,8 +77,9 @@ export function queueRecord(s: State, tenant: Tenant, q: Queue): QueueRecord {
     completed: q.completed,
     dead: q.dead,
     scheduled: q.scheduled,
-    suspended: s.waitingSteps.jobsIn(q),
-    delayed: q.scheduled - q.scheduledSuspended,
+    waiting: q.waiting,
+    rollingBack: q.rollingBack,
+    parked: q.parked,
     retrying: q.retrying,
     cancelled: q.cancelled,
     enqueued: live + q.completed + q.dead + q.cancelled,

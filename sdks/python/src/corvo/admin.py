@@ -93,7 +93,6 @@ from ._gen.words_gen import (
     LimitKeyState,
     OnExceed,
     WaitCode,
-    WaitKind,
 )
 
 __all__ = [
@@ -179,7 +178,6 @@ __all__ = [
     "UsageSummary",
     "UsageTotals",
     "WaitCode",
-    "WaitKind",
     "WaitReason",
     "WaitingStep",
     "WaitingSteps",

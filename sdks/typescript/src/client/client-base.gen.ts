@@ -75,9 +75,9 @@ export class ClientBase extends WorkCalls {
   }
 
   /**
-   * Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited.
-   * The steps with the most jobs come first. A job that is waiting at several steps counts once for each of
-   * them. This method does not need the search index.
+   * Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
+   * steps with the most jobs come first. A job that is waiting at several steps counts once for each of them.
+   * This method does not need the search index.
    */
   async waitingSteps(options: ListWaitingStepsOptions = {}): Promise<WaitingSteps> {
     checkOptions("waitingSteps", options, { ...callOptionNames, queue: true, limit: true });

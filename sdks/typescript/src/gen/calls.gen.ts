@@ -18,7 +18,7 @@ import { type Caller, type CallOptions, type ChangeOptions, callOptionNames, cha
 import { jsonText } from "../core/json.js";
 import { checkOptions } from "../core/option-names.js";
 import { type JobRef, jobRefText } from "../gen/job-ref.js";
-import type { Page, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatches, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, WebhookInfo, SavedWebhook, WebhookDelivery, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "../gen/types.gen.js";
+import type { Page, BulkAction, IterationInfo, PolicyInfo, AuthStatus, Identity, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, JobFilter, JobCounts, TextMatches, BatchInfo, ChainInfo, Dependencies, Children, BudgetInfo, UsageSummary, BillingRow, BulkPreview, BulkTask, BulkItemOutcome, LimitInfo, LimitKeyInfo, LimitKeys, ThroughputMinute, Stats, ErrorGroup, ErrorComparison, NamespaceInfo, RateLimits, ScheduleInfo, ScheduleRun, WebhookInfo, SavedWebhook, WebhookDelivery, PolicyOptions, KeyOptions, SetSsoSettingsOptions, AuditFilter, NamespaceOptions, RateLimitOptions, CountJobsOptions, FulltextOptions, PreviewBulkOptions, ListBulkItemsOptions, GetStatsOptions, ListErrorGroupsOptions, SetErrorGroupOptions, ListBatchesOptions, ChildrenOptions, UsageOptions, BillingOptions, LimitOptions, LimitKeyOptions, PauseLimitKeyOptions, ListLimitKeysOptions, ListSchedulesOptions, NextRunsOptions, WebhookOptions, ListWebhookDeliveriesOptions, RedeliverWebhookOptions } from "../gen/types.gen.js";
 import { decodeIterationInfo, decodePolicyInfo, decodeAuthStatus, decodeIdentity, decodeKeyInfo, decodeNewKey, decodeRole, encodePermission, decodeSignOnSettings, decodeAuditPage, encodeJobFilter, decodeJobCounts, decodeTextMatches, decodeBatchInfo, decodeChainInfo, decodeDependencies, decodeChildren, decodeBudgetInfo, decodeUsageSummary, decodeBillingRow, decodeBulkPreview, decodeBulkTask, decodeBulkItemOutcome, decodeLimitInfo, decodeLimitKeyInfo, decodeLimitKeys, decodeThroughputMinute, decodeStats, decodeErrorGroup, decodeErrorComparison, decodeNamespaceInfo, decodeRateLimits, decodeScheduleInfo, decodeScheduleRun, decodeWebhookInfo, decodeSavedWebhook, decodeWebhookDelivery } from "../gen/converters.gen.js";
 
 /** Reads the history of agent jobs, replays them, and manages approval policies. Use it as `client.agents`. */
@@ -463,11 +463,12 @@ export class SearchBase {
    * @param filter Selects all jobs that match a search. The filter needs at least one condition, and unknown or
    * empty conditions are rejected. To select every job, set `attempt_min` to 0.
    */
-  async preview(action: BulkAction, filter: JobFilter, options: CallOptions = {}): Promise<BulkPreview> {
-    checkOptions("search.preview", options, { ...callOptionNames });
+  async preview(action: BulkAction, filter: JobFilter, options: PreviewBulkOptions = {}): Promise<BulkPreview> {
+    checkOptions("search.preview", options, { ...callOptionNames, force: true });
     const request = {
       action: convert.checkedWord("action", action, ["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]),
       filter: encodeJobFilter(convert.checkedObject("filter", convert.withoutUndefined(filter))),
+      force: options.force === undefined ? undefined : convert.checkedType("force", options.force, "boolean"),
     };
     const response = await this.caller.read(options, (call) => this.caller.stub(bulkPb.BulkService).previewBulk(request, call));
     return decodeBulkPreview(response);

@@ -27,7 +27,7 @@ import * as convert from "../gen/conversions.js";
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { timestampDate, timestampFromDate } from "@bufbuild/protobuf/wkt";
 import { checkOptions } from "../core/option-names.js";
-import type { WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, FailureKind, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, CancelCause, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, Undoing, JobBatch, BatchCounts, JobInfo, JobError, FoundJobs, BulkResult } from "../gen/types.gen.js";
+import type { WaitCode, WaitKind, JobState, SequenceMode, HoldKind, LimitKeyState, FailureKind, Overlap, CatchUp, StepKind, StepState, JobBackoff, EventType, CancelCause, OnExceed, BulkAction, Explanation, WaitReason, RootCause, QueueInfo, Retention, WaitingSteps, WaitingStep, ClearResult, QueueTotals, ResumeQueuesResult, ClearQueuesResult, ClusterStatus, SnapshotInfo, NodeInfo, ArchiveStatus, DiskForecast, ContinuousBackupStatus, SearchIndexStatus, LeaderChange, ShardStatus, DiskUsage, SettingDifference, WorkerInfo, IterationInfo, PolicyInfo, AuthStatus, Identity, Capability, KeyInfo, NewKey, Role, Permission, SignOnSettings, AuditPage, AuditEntry, AuditMetadata, ServerInfo, RetryJobResult, JobFilter, JobCounts, JobCount, TextMatches, TextMatch, BatchInfo, ChainInfo, ChainStepInfo, Dependencies, Dependency, Children, FoundJob, AgentPosition, Flow, LimitUse, Sequence, HoldInfo, AwaitedStep, BudgetInfo, UsageSummary, UsageTotals, UsageGroup, BillingRow, BulkPreview, BulkGroup, BulkTask, BulkItemOutcome, EventPage, JobEvent, LimitInfo, LimitKeyInfo, LimitHolder, LimitOverride, LimitKeys, ThroughputMinute, Stats, StatsPoint, ErrorGroup, ErrorComparison, ErrorFact, NamespaceInfo, RateLimit, RateLimits, JobToken, ScheduleInfo, ScheduleRun, QueueGroups, GroupInfo, Demand, PreviewRetryResult, PreviewedStep, WebhookInfo, SavedWebhook, WebhookDelivery, Restored, Artifact, Undoing, JobBatch, BatchCounts, JobInfo, JobError, FoundJobs, BulkResult } from "../gen/types.gen.js";
 
 export function decodeExplanation(message: explainPb.ExplainJobResponse): Explanation {
   return {
@@ -101,8 +101,9 @@ export function decodeQueueInfo(message: queuePb.Queue): QueueInfo {
     textIndex: message.textIndex,
     unfinishedBytes: Number(message.unfinishedBytes),
     finishedBytes: Number(message.finishedBytes),
-    suspended: Number(message.suspended),
-    delayed: Number(message.delayed),
+    waiting: Number(message.waiting),
+    rollingBack: Number(message.rollingBack),
+    parked: Number(message.parked),
     pausedByPattern: message.pausedByPattern,
   };
 }
@@ -119,7 +120,7 @@ export function decodeRetention(message: queuePb.Retention): Retention {
 export function decodeWaitingSteps(message: queuePb.ListWaitingStepsResponse): WaitingSteps {
   return {
     steps: message.steps.map((item) => decodeWaitingStep(item)),
-    suspended: Number(message.suspended),
+    jobs: Number(message.jobs),
     omitted: message.omitted,
   };
 }
@@ -155,7 +156,9 @@ export function decodeQueueTotals(message: queuePb.CountQueuesResponse): QueueTo
     completed: Number(message.completed),
     dead: Number(message.dead),
     cancelled: Number(message.cancelled),
-    suspended: Number(message.suspended),
+    waiting: Number(message.waiting),
+    rollingBack: Number(message.rollingBack),
+    parked: Number(message.parked),
   };
 }
 
@@ -534,7 +537,7 @@ export function decodeRetryJobResult(message: jobPb.RetryJobResponse): RetryJobR
 }
 
 export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searchPb.SearchFilterSchema> & { $typeName?: undefined } {
-  checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, idempotencyKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, suspended: true, waitingStep: true, waitingFor: true, waitingSinceAfter: true, waitingSinceBefore: true });
+  checkOptions("a job filter", value, { queue: true, state: true, priority: true, tags: true, payloadContains: true, payloadJq: true, createdAfter: true, createdBefore: true, scheduledAfter: true, scheduledBefore: true, startedAfter: true, startedBefore: true, completedAfter: true, completedBefore: true, expireAfter: true, expireBefore: true, attemptMin: true, attemptMax: true, uniqueKey: true, idempotencyKey: true, batchId: true, workerId: true, parentId: true, chainId: true, hasErrors: true, errorContains: true, jobIdPrefix: true, errorGroup: true, queuePrefix: true, agent: true, group: true, sequence: true, limitName: true, limitKey: true, holdKind: true, waitingStep: true, waitingFor: true, waitingSinceAfter: true, waitingSinceBefore: true });
   return {
     queue: value.queue === undefined ? undefined : convert.checkedType("queue", convert.notEmpty("queue", value.queue), "string"),
     state: value.state === undefined ? undefined : convert.notEmpty("state", convert.checkedList("state", value.state)).map((item) => convert.checkedWord("state", item, ["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"])),
@@ -571,7 +574,6 @@ export function encodeJobFilter(value: JobFilter): MessageInitShape<typeof searc
     limitName: value.limitName === undefined ? undefined : convert.checkedType("limitName", convert.notEmpty("limitName", value.limitName), "string"),
     limitKey: value.limitKey === undefined ? undefined : convert.checkedType("limitKey", value.limitKey, "string"),
     holdKind: value.holdKind === undefined ? undefined : convert.notEmpty("holdKind", convert.checkedList("holdKind", value.holdKind)).map((item) => convert.checkedWord("holdKind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"])),
-    suspended: value.suspended === undefined ? undefined : convert.checkedType("suspended", value.suspended, "boolean"),
     waitingStep: value.waitingStep === undefined ? undefined : convert.checkedType("waitingStep", convert.notEmpty("waitingStep", value.waitingStep), "string"),
     waitingFor: value.waitingFor === undefined ? undefined : convert.notEmpty("waitingFor", convert.checkedList("waitingFor", value.waitingFor)).map((item) => convert.checkedWord("waitingFor", item, ["signal", "sleep", "question", "child", "race"])),
     waitingSinceAfter: value.waitingSinceAfter === undefined ? undefined : timestampFromDate(convert.validDate("waitingSinceAfter", value.waitingSinceAfter)),
@@ -716,7 +718,9 @@ export function decodeFoundJob(message: searchPb.JobSummary): FoundJob {
     agent: message.agent === undefined ? undefined : decodeAgentPosition(message.agent),
     flow: message.flow === undefined ? undefined : decodeFlow(message.flow),
     holds: message.holds.map((item) => decodeHoldInfo(item)),
-    suspended: message.suspended,
+    awaited: message.awaited === undefined ? undefined : decodeAwaitedStep(message.awaited),
+    undoCount: message.undoCount,
+    undoneCount: message.undoneCount,
   };
 }
 
@@ -765,6 +769,13 @@ export function decodeHoldInfo(message: holdPb.Hold): HoldInfo {
     policy: message.policy,
     amountUsd: message.amountUsd,
     createdAt: message.createdAt === undefined ? undefined : timestampDate(message.createdAt),
+  };
+}
+
+export function decodeAwaitedStep(message: queuePb.AwaitedStep): AwaitedStep {
+  return {
+    name: message.name,
+    waitingFor: convert.enumWord(queuePb.WaitKindSchema, message.waitingFor) as WaitKind,
   };
 }
 
@@ -848,7 +859,6 @@ export function decodeBulkGroup(message: bulkPb.BulkGroup): BulkGroup {
     state: message.state as JobState,
     count: Number(message.count),
     holdKind: message.holdKind,
-    suspended: message.suspended,
   };
 }
 
@@ -999,6 +1009,9 @@ export function decodeStatsPoint(message: statsPb.StatsPoint): StatsPoint {
     held: Number(message.held),
     retrying: Number(message.retrying),
     scheduled: Number(message.scheduled),
+    waiting: Number(message.waiting),
+    rollingBack: Number(message.rollingBack),
+    parked: Number(message.parked),
     wait: message.wait.map((item) => Number(item)),
     run: message.run.map((item) => Number(item)),
   };
@@ -1300,7 +1313,7 @@ export function decodeJobInfo(message: jobPb.Job): JobInfo {
     timeLimitMs: Number(message.timeLimitMs),
     stepCount: message.stepCount,
     parentStep: message.parentStep,
-    suspended: message.suspended,
+    awaited: message.awaited === undefined ? undefined : decodeAwaitedStep(message.awaited),
     holds: message.holds.map((item) => decodeHoldInfo(item)),
     idempotencyKey: message.idempotencyKey,
     callbackOf: message.callbackOf === undefined ? undefined : decodeJobBatch(message.callbackOf),

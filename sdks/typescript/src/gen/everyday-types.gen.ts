@@ -4,6 +4,7 @@ export type {
   AgentPosition,
   ApproveJobOptions,
   Artifact,
+  AwaitedStep,
   BatchCounts,
   CancelCause,
   CancelJobOptions,
@@ -41,4 +42,5 @@ export type {
   StepKind,
   StepState,
   Undoing,
+  WaitKind,
 } from "./types.gen.js";

@@ -8,7 +8,7 @@ import type { CallOptions, ChangeOptions } from "../core/calls.js";
  */
 export type WaitCode = "ready" | "in_line" | "queue_paused" | "concurrency_limit" | "throttled" | "scheduled" | "retry_backoff" | "held" | "running" | "lease_waits_for_worker" | "finished" | "no_worker" | "waits_for_jobs" | "dependency_failed" | "budget_spent" | "held_by_policy" | "guardrail" | "expires" | "no_leader" | "held_back" | "workers_busy" | "limit" | "sequence" | "waits_for_step" | "deadlock" | "signal_taken" | "cancelling" | "handler_stopping";
 
-/** What a suspended job is waiting for at one step. */
+/** What a workflow is waiting for at one step. */
 export type WaitKind = "signal" | "sleep" | "question" | "child" | "race";
 
 /** The state of a job. */
@@ -94,7 +94,7 @@ export interface Explanation {
   jobId: string;
   /** The queue that the job belongs to. */
   queue: string;
-  /** The job's state: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or `cancelled`. */
+  /** The job's state, such as `pending`, `waiting` or `dead`. */
   state: JobState;
   /** A human-readable explanation of the most important reason. */
   summary: string;
@@ -200,11 +200,7 @@ export interface QueueInfo {
   completed: number;
   /** The number of dead jobs that are still stored. */
   dead: number;
-  /**
-   * The number of jobs in the state `scheduled`. This includes the jobs that are waiting for their scheduled
-   * time, which the `delayed` field counts. It also includes jobs that are waiting for one of their steps, such
-   * as a sleep or a child job.
-   */
+  /** The number of jobs that are waiting for their scheduled time. */
   scheduled: number;
   /** The number of jobs that are waiting to be retried. */
   retrying: number;
@@ -238,13 +234,12 @@ export interface QueueInfo {
   unfinishedBytes: number;
   /** The disk space that finished jobs use on each node, in bytes. */
   finishedBytes: number;
-  /**
-   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or
-   * `held`.
-   */
-  suspended: number;
-  /** The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended. */
-  delayed: number;
+  /** The number of workflows that are waiting for a step, such as a sleep, a signal or a child job. */
+  waiting: number;
+  /** The number of workflows that are rolling back. */
+  rollingBack: number;
+  /** The number of workflows that are waiting for a person to retry or cancel them. */
+  parked: number;
   /**
    * The paused pattern that matches the queue, if there is one. The queue stays paused until you resume that
    * pattern.
@@ -264,12 +259,15 @@ export interface Retention {
   maxBytes: number;
 }
 
-/** The steps at which suspended jobs are waiting. */
+/** The steps at which workflows are waiting. */
 export interface WaitingSteps {
   /** The steps, starting with the one that has the most jobs. */
   steps: WaitingStep[];
-  /** The number of suspended jobs. Each job counts once, even if its steps are not listed. */
-  suspended: number;
+  /**
+   * The number of jobs that are waiting at a step, including those that a question holds. Each job counts once,
+   * even if its steps are not listed.
+   */
+  jobs: number;
   /** The number of steps that were left out because of `limit`. */
   omitted: number;
 }
@@ -320,7 +318,7 @@ export interface QueueTotals {
   active: number;
   /** The number of jobs that are held for approval. */
   held: number;
-  /** The number of jobs in the state `scheduled`. */
+  /** The number of jobs that are waiting for their scheduled time. */
   scheduled: number;
   /** The number of jobs that are waiting to be retried. */
   retrying: number;
@@ -330,11 +328,12 @@ export interface QueueTotals {
   dead: number;
   /** The number of cancelled jobs that are still stored. */
   cancelled: number;
-  /**
-   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or
-   * `held`.
-   */
-  suspended: number;
+  /** The number of workflows that are waiting for a step, such as a sleep, a signal or a child job. */
+  waiting: number;
+  /** The number of workflows that are rolling back. */
+  rollingBack: number;
+  /** The number of workflows that are waiting for a person to retry or cancel them. */
+  parked: number;
 }
 
 /** The result of `resumeQueues`. */
@@ -1103,8 +1102,8 @@ export interface JobFilter {
   /** Matches jobs in this queue. */
   queue?: string;
   /**
-   * Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`,
-   * `dead` or `cancelled`.
+   * Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`, `waiting`,
+   * `rolling_back`, `parked`, `completed`, `dead` or `cancelled`.
    */
   state?: readonly JobState[];
   /**
@@ -1192,22 +1191,20 @@ export interface JobFilter {
    * That is the hold to which an approval or rejection applies by default. The list can have at most 100 items.
    */
   holdKind?: readonly HoldKind[];
-  /** If true, matches only jobs that are suspended until a step finishes. If false, matches only the other jobs. */
-  suspended?: boolean;
   /**
-   * Matches suspended jobs that are waiting at this step. Give the step's name, such as `translate/17`, or its
+   * Matches workflows that are waiting at this step. Give the step's name, such as `translate/17`, or its
    * pattern as `waitingSteps` returns it, such as `translate/*`. If you set several conditions that start with
    * `waiting`, one step must meet all of them.
    */
   waitingStep?: string;
   /**
-   * Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`.
-   * The list can have at most 100 items.
+   * Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`, `child` or `race`. The
+   * list can have at most 100 items.
    */
   waitingFor?: readonly WaitKind[];
-  /** Matches suspended jobs that are waiting at a step that started after this time. */
+  /** Matches workflows that are waiting at a step that started after this time. */
   waitingSinceAfter?: Date;
-  /** Matches suspended jobs that are waiting at a step that started before this time. */
+  /** Matches workflows that are waiting at a step that started before this time. */
   waitingSinceBefore?: Date;
 }
 
@@ -1458,8 +1455,18 @@ export interface FoundJob {
   flow: Flow | undefined;
   /** The job's holds, newest first, except that a question comes last. It is empty unless the job is held. */
   holds: HoldInfo[];
-  /** True if the job is suspended until a step finishes. Its state is then `scheduled` or `held`. */
-  suspended: boolean;
+  /**
+   * The step at which the workflow has been waiting longest. It is set only while the job waits without a
+   * worker.
+   */
+  awaited: AwaitedStep | undefined;
+  /** How many undos the workflow has. */
+  undoCount: number;
+  /**
+   * How many of those undos have completed or were skipped. A finished job has rolled back if this is not 0 and
+   * equals `undoCount`.
+   */
+  undoneCount: number;
 }
 
 /** The limits of an agent job, and how much of them the job has used. */
@@ -1576,6 +1583,14 @@ export interface HoldInfo {
   amountUsd: number;
   /** When the hold began. */
   createdAt: Date | undefined;
+}
+
+/** A step at which a workflow is waiting. */
+export interface AwaitedStep {
+  /** The step's full name. */
+  name: string;
+  /** What the step is waiting for. */
+  waitingFor: WaitKind;
 }
 
 /**
@@ -1733,8 +1748,6 @@ export interface BulkGroup {
    * held.
    */
   holdKind: string;
-  /** True if the jobs are suspended until a step finishes. */
-  suspended: boolean;
 }
 
 /** A bulk action that runs in the background. */
@@ -1772,7 +1785,7 @@ export interface BulkTask {
    * possible.
    */
   spreadMs: number;
-  /** True if a `cancel` action immediately stops jobs that have steps. */
+  /** True if a `cancel` or `delete` action leaves the work of workflows in place. */
   force: boolean;
 }
 
@@ -1784,9 +1797,7 @@ export interface BulkItemOutcome {
    * `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other value says why the
    * job was skipped. `not_found` means that the job no longer exists, `wrong_state` that its state does not
    * allow the action or that it changed after it was selected, and `refused` that the action failed with another
-   * error. `needs_from_step` means that you must choose where the job restarts, so retry it individually with
-   * `from_step` or `from_start`. This applies to a job with steps that has completed, has been rolled back, or
-   * has run steps to compensate for a failure or cancellation.
+   * error.
    */
   outcome: string;
 }
@@ -2022,6 +2033,12 @@ export interface StatsPoint {
   retrying: number;
   /** The number of scheduled jobs at the start of the interval. It is set only if you request a single queue. */
   scheduled: number;
+  /** The number of waiting workflows at the start of the interval. It is set only if you request a single queue. */
+  waiting: number;
+  /** The number of workflows that were rolling back at that time. It is set only if you request a single queue. */
+  rollingBack: number;
+  /** The number of parked workflows at that time. It is set only if you request a single queue. */
+  parked: number;
   /**
    * A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one bucket. The
    * response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
@@ -2588,8 +2605,11 @@ export interface JobInfo<Result = unknown> {
   stepCount: number;
   /** The name of the parent's step that enqueued this job and receives its result, if there is one. */
   parentStep: string;
-  /** True while the job is waiting for its steps, such as a sleep or a child job, without occupying a worker. */
-  suspended: boolean;
+  /**
+   * The step at which the workflow has been waiting longest. It is set only while the job waits without a
+   * worker.
+   */
+  awaited: AwaitedStep | undefined;
   /**
    * The job's holds, newest first, except that a question comes last. A finished job keeps the holds that still
    * need a reviewer's approval, so that they apply again if you retry the job.
@@ -3098,9 +3118,9 @@ export interface CountJobsOptions extends CallOptions {
   filter?: JobFilter;
   /**
    * The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`, `sequence`,
-   * `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted
-   * separately. `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of
-   * them counts once for each. If you omit this list, you get only the total. The list can have at most 8 items.
+   * `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field is counted separately.
+   * `waiting_step` gives patterns such as `translate/*`, and a job that is waiting at several of them counts
+   * once for each. If you omit this list, you get only the total. The list can have at most 8 items.
    */
   by?: readonly string[];
   /** Counts only the field values that start with this text, which is useful for autocomplete. */
@@ -3115,11 +3135,17 @@ export interface FulltextOptions extends CallOptions {
   limit?: number;
 }
 
+/** The options of `client.search.preview`. */
+export interface PreviewBulkOptions extends CallOptions {
+  /** Previews the action as `Bulk` performs it with `force`. */
+  force?: boolean;
+}
+
 /** The options of `client.search.taskItems`. */
 export interface ListBulkItemsOptions extends CallOptions {
   /**
-   * Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `needs_from_step`, `refused` or
-   * `waiting`. By default you get all jobs.
+   * Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or `waiting`. By default
+   * you get all jobs.
    */
   outcome?: string;
   /** How many items each request loads. The default is 200. */

@@ -47,6 +47,7 @@ export function attention(deps: LiveDeps, call: Call, queues: readonly QueueRow[
   return [
     ...(parts.includes("cluster") ? [...nodes(deps), ...storage(deps, call), ...disks(deps, call)] : []),
     ...queues.flatMap((queue) => noWorker(queue, nowMs)).sort(byJobs),
+    ...queues.flatMap(parked).sort(byJobs),
     ...(parts.includes("errors") ? recentlyFailing(deps, call, queues, nowMs).sort(byJobs) : []),
     ...queues.flatMap((queue) => growing(deps, call, queue, nowMs)).sort(byJobs),
     ...(parts.includes("budgets") ? budgets(deps, call) : []),
@@ -99,6 +100,12 @@ function noWorker(queue: QueueRow, nowMs: number): Item[] {
   return [
     { kind: "no_worker", name, message: why.message, since: timestamp(why.atMs ?? 0), jobs, why: reasonMessage(why) },
   ];
+}
+
+function parked({ name, parked }: QueueRow): Item[] {
+  if (parked === 0) return [];
+  const message = `${parked} ${parked === 1 ? "workflow is" : "workflows are"} parked in queue ${name}`;
+  return [{ kind: "parked", name, message, jobs: BigInt(parked) }];
 }
 
 /**

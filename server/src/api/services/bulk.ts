@@ -127,8 +127,8 @@ async function bulk(deps: BulkContext, call: Call, request: pb.BulkRequest): Pro
       "The field `unchanged` can only be used together with `token`. Preview the bulk action first, and send the token from that response.",
       { field: "token" },
     );
-  if (request.force && request.action !== "cancel")
-    throw rejected("INVALID_VALUE", 'The field `force` can only be used with the action "cancel". Remove it.', {
+  if (request.force && request.action !== "cancel" && request.action !== "delete")
+    throw rejected("INVALID_VALUE", 'The field `force` can only be used with "cancel" or "delete". Remove it.', {
       field: "force",
     });
   const first = earlierResponse(deps, call, request);
@@ -292,12 +292,11 @@ async function preview(
     damagedJobIds: selection.damagedJobIds,
     token: deps.previews.keep({ ...selection, lastFence }, whoSeesThis(call), nowMs),
     expiresAt: timestamp(nowMs + previewMs),
-    groups: selection.groups.map(([queue, state, count, holdKind, suspended]) => ({
+    groups: selection.groups.map(([queue, state, count, holdKind]) => ({
       queue: ownName(principalOf(call), queue),
       state: jobStateNames[state],
       count: BigInt(count),
       holdKind,
-      suspended,
     })),
     sample: Array.from(selection.seqs.subarray(0, sampleMax), (seq, i) => formatJobId(selection.created[i], seq)),
     logIndex: BigInt(selection.index),

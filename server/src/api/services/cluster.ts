@@ -186,8 +186,7 @@ function shardStatus(
 function liveJobsOf(reads: Reads): number {
   if (reads.seesAll) return reads.liveJobs;
   let sum = 0;
-  for (const queue of reads.eachQueue())
-    sum += queue.pending + queue.active + queue.held + queue.scheduled + queue.retrying;
+  for (const queue of reads.eachQueue()) sum += queue.enqueued - queue.completed - queue.dead - queue.cancelled;
   return sum;
 }
 

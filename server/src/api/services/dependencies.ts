@@ -41,6 +41,7 @@ function reasonOf(jobId: string, state: string): string {
   switch (state) {
     case "missing":
       return `job ${jobId} does not exist; cancel or delete the job that depends on it`;
+    case "parked":
     case "dead":
     case "cancelled":
       return `${jobId} is ${state}; retry it, or cancel the job that depends on it`;

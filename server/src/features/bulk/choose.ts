@@ -100,8 +100,8 @@ export async function select(deps: BulkContext, call: Call, given: SearchFilter,
     (value) => value !== undefined && value !== "" && value !== false && !(Array.isArray(value) && value.length === 0),
   );
   // Reject a filter without conditions. Empty and false values were left out of `conditions` above, but an empty
-  // `limitKey` and `suspended: false` are real conditions.
-  if (conditions.length === 0 && filter.limitKey === undefined && filter.suspended === undefined)
+  // `limitKey` is a real condition.
+  if (conditions.length === 0 && filter.limitKey === undefined)
     throw required("A bulk filter needs at least one condition, such as a queue or a state.", "filter");
   const view = await fresh(deps, call, minIndex);
   checkQueueIsNoPattern(deps, call, filter, "filter.queue");

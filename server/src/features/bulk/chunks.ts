@@ -39,7 +39,7 @@ export type ChunkLog = Pick<Replica, "engine" | "call">;
 /** Describes an action and the jobs to apply it to. `seqs`, `times` and `states` have one item for each job. */
 export interface BulkWork {
   verb: Verb;
-  /** The action's argument: the target queue of a move, the new priority, or whether a cancellation is forced. */
+  /** The action's argument: the target queue of a move, the new priority, or whether a cancellation or deletion is forced. */
   more: string | boolean;
   seqs: ArrayLike<number>;
   times: ArrayLike<number>;

@@ -41,7 +41,6 @@ export function taskMessage(task: BulkTaskRecord): MessageInitShape<typeof BulkT
   for (const [name, count] of [
     ["not_found", task.notFound],
     ["wrong_state", task.wrongState],
-    ["needs_from_step", task.needsFromStep],
     ["refused", task.refused],
   ] as const)
     if (count > 0) skipped[name] = BigInt(count);

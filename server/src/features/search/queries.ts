@@ -134,7 +134,6 @@ export function filterOf(call: Call, f: SearchFilter | SearchJobsRequest): JobFi
     queuePrefix: fullName(who, f.queuePrefix),
     states: f.state,
     holdKinds: f.holdKind,
-    suspended: f.suspended,
     waitingStep: f.waitingStep,
     waitingFor: f.waitingFor,
     waitingSinceAfter: ms(f.waitingSinceAfter),

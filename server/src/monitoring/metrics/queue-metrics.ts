@@ -48,10 +48,6 @@ const families = {
     "gauge",
     `Number of jobs, by queue and state. The ${measuredQueuesMax} oldest queues of each shard are reported by name, and the rest are summed as ${otherQueues}.`,
   ],
-  corvo_queue_suspended_jobs: [
-    "gauge",
-    "Number of the queue's jobs that are suspended until a step finishes. They also count as scheduled or held.",
-  ],
   corvo_queue_disk_bytes: [
     "gauge",
     "Disk space used by the queue's finished jobs, and by the large payloads, checkpoints and results of its unfinished jobs, in bytes.",
@@ -76,7 +72,7 @@ const families = {
   ],
   corvo_step_waiting_jobs: [
     "gauge",
-    `Number of suspended jobs, by queue, step and what the step is waiting for. Numbers and IDs in a step's name are replaced with an asterisk. Up to ${stepLabelsMax} steps of each queue are reported by name, and the rest are summed as ${otherSteps}. Only the leader reports this.`,
+    `Number of workflows that are waiting at a step, by queue, step and what the step is waiting for. Numbers and IDs in a step's name are replaced with an asterisk. Up to ${stepLabelsMax} steps of each queue are reported by name, and the rest are summed as ${otherSteps}. Only the leader reports this.`,
   ],
   corvo_step_longest_wait_seconds: [
     "gauge",
@@ -95,8 +91,22 @@ const families = {
 } as const;
 type Family = keyof typeof families;
 
-const states = ["pending", "active", "held", "completed", "dead", "scheduled", "retrying", "cancelled"] as const;
-const summed = [...states, "suspended", "unfinishedBytes", "finishedBytes"] as const;
+/** The label of each state, by the field that counts its jobs. */
+const stateLabels = {
+  pending: "pending",
+  active: "active",
+  held: "held",
+  completed: "completed",
+  dead: "dead",
+  scheduled: "scheduled",
+  retrying: "retrying",
+  cancelled: "cancelled",
+  waiting: "waiting",
+  rollingBack: "rolling_back",
+  parked: "parked",
+};
+const states = Object.keys(stateLabels) as (keyof typeof stateLabels)[];
+const summed = [...states, "unfinishedBytes", "finishedBytes"] as const;
 type JobCounts = Record<(typeof summed)[number], number>;
 const noJobs = (): JobCounts => Object.fromEntries(summed.map((field) => [field, 0])) as JobCounts;
 
@@ -127,8 +137,7 @@ class Page {
   }
 
   addQueue(queue: string, jobs: JobCounts, totals: QueueTotals): void {
-    for (const state of states) this.add("corvo_queue_jobs", `${queue},state="${state}"`, jobs[state]);
-    this.add("corvo_queue_suspended_jobs", queue, jobs.suspended);
+    for (const state of states) this.add("corvo_queue_jobs", `${queue},state="${stateLabels[state]}"`, jobs[state]);
     for (const kind of ["unfinished", "finished"] as const)
       this.add("corvo_queue_disk_bytes", `${queue},jobs="${kind}"`, jobs[`${kind}Bytes`]);
     for (const event of ["enqueued", "completed", "failed", "dead"] as const)
@@ -209,7 +218,7 @@ export async function queueMetrics(shards: readonly MeasuredShard[], clockMs: nu
       page.add("corvo_queue_latency_seconds", queue, others.latencySeconds);
   }
   page.add("corvo_queues_total", "", all.queues);
-  for (const state of states) page.add("corvo_jobs", `state="${state}"`, all.jobs[state]);
+  for (const state of states) page.add("corvo_jobs", `state="${stateLabels[state]}"`, all.jobs[state]);
   page.add("corvo_workers_registered", "", all.workers);
   page.add("corvo_workers_active", "", all.activeWorkers);
   return page.text();

@@ -90,7 +90,7 @@ type QueueServiceClient interface {
 	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
 	// are zero and it has no creation time.
 	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
-	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+	// Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
 	// steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
 	// method does not need the search index.
 	ListWaitingSteps(context.Context, *connect.Request[v1.ListWaitingStepsRequest]) (*connect.Response[v1.ListWaitingStepsResponse], error)
@@ -366,7 +366,7 @@ type QueueServiceHandler interface {
 	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
 	// are zero and it has no creation time.
 	GetQueue(context.Context, *connect.Request[v1.GetQueueRequest]) (*connect.Response[v1.GetQueueResponse], error)
-	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+	// Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
 	// steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
 	// method does not need the search index.
 	ListWaitingSteps(context.Context, *connect.Request[v1.ListWaitingStepsRequest]) (*connect.Response[v1.ListWaitingStepsResponse], error)

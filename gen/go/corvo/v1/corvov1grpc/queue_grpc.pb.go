@@ -54,7 +54,7 @@ type QueueServiceClient interface {
 	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
 	// are zero and it has no creation time.
 	GetQueue(ctx context.Context, in *GetQueueRequest, opts ...grpc.CallOption) (*GetQueueResponse, error)
-	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+	// Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
 	// steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
 	// method does not need the search index.
 	ListWaitingSteps(ctx context.Context, in *ListWaitingStepsRequest, opts ...grpc.CallOption) (*ListWaitingStepsResponse, error)
@@ -287,7 +287,7 @@ type QueueServiceServer interface {
 	// Returns a queue with its settings and job counts. If the queue has never been used or has been deleted, its counts
 	// are zero and it has no creation time.
 	GetQueue(context.Context, *GetQueueRequest) (*GetQueueResponse, error)
-	// Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+	// Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
 	// steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
 	// method does not need the search index.
 	ListWaitingSteps(context.Context, *ListWaitingStepsRequest) (*ListWaitingStepsResponse, error)

@@ -219,7 +219,7 @@ export type ExplainJobResponse = Message<"corvo.v1.ExplainJobResponse"> & {
   queue: string;
 
   /**
-   * The job's state: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or `cancelled`.
+   * The job's state, such as `pending`, `waiting` or `dead`.
    *
    * @generated from field: string state = 3;
    */

@@ -18,7 +18,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file corvo/v1/queue.proto.
  */
 export const file_corvo_v1_queue: GenFile = /*@__PURE__*/
-  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEi4QYKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCgdwZW5kaW5nGAcgASgDQgaKtRgCGAESFgoGYWN0aXZlGAggASgDQgaKtRgCGAESFAoEaGVsZBgJIAEoA0IGirUYAhgBEhkKCWNvbXBsZXRlZBgKIAEoA0IGirUYAhgBEhQKBGRlYWQYCyABKANCBoq1GAIYARIZCglzY2hlZHVsZWQYDCABKANCBoq1GAIYARIYCghyZXRyeWluZxgNIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgOIAEoA0IGirUYAhgBEhgKCGVucXVldWVkGA8gASgDQgaKtRgCGAESFgoGZmFpbGVkGBAgASgDQgaKtRgCGAESNQoRb2xkZXN0X3BlbmRpbmdfYXQYESABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhIKCW1heF9kZXB0aBiWASABKAUSFgoNaW5fcGVyX3NlY29uZBiXASABKAESFwoOb3V0X3Blcl9zZWNvbmQYmAEgASgBEhAKB3dvcmtlcnMYmQEgASgFEiUKA3doeRiaASABKAsyFy5jb3J2by52MS5FeHBsYWluUmVhc29uEg4KBXRyZW5kGJsBIAMoAxIYCg9tYXhfZ3JvdXBfZGVwdGgYnAEgASgFEhwKCWFnZWluZ19tcxidASABKANCCIq1GAQyAm1zEicKCXJldGVudGlvbhieASABKAsyEy5jb3J2by52MS5SZXRlbnRpb24SEwoKdGV4dF9pbmRleBifASABKAgSGQoQdW5maW5pc2hlZF9ieXRlcxigASABKAMSFwoOZmluaXNoZWRfYnl0ZXMYoQEgASgDEhIKCXN1c3BlbmRlZBi0ASABKAMSEAoHZGVsYXllZBi1ASABKAMSGgoRcGF1c2VkX2J5X3BhdHRlcm4YtgEgASgJIswBCgtXYWl0aW5nU3RlcBIXCgVxdWV1ZRgBIAEoCUIIirUYBBgBQAISFAoEc3RlcBgCIAEoCUIGirUYAhgBEi8KC3dhaXRpbmdfZm9yGAMgASgOMhIuY29ydm8udjEuV2FpdEtpbmRCBoq1GAIYARIUCgRqb2JzGAQgASgDQgaKtRgCGAESIwoPbG9uZ2VzdF93YWl0X21zGAUgASgDQgqKtRgGGAEyAm1zEiIKDm1lZGlhbl93YWl0X21zGAYgASgDQgqKtRgGGAEyAm1zIm4KF0xpc3RXYWl0aW5nU3RlcHNSZXF1ZXN0EhgKBXF1ZXVlGAEgASgJQgmKtRgFQAJg/wESJQoFbGltaXQYAiABKAVCFoq1GBJxAAAAAAAAAAB5AAAAAABAj0ASEgoJbWluX2luZGV4GL8BIAEoBCKIAQoYTGlzdFdhaXRpbmdTdGVwc1Jlc3BvbnNlEiwKBXN0ZXBzGAEgAygLMhUuY29ydm8udjEuV2FpdGluZ1N0ZXBCBoq1GAIYARIZCglzdXNwZW5kZWQYAiABKANCBoq1GAIYARIPCgdvbWl0dGVkGAMgASgFEhIKCWxvZ19pbmRleBjAASABKAQitgEKCVJldGVudGlvbhIjCgxjb21wbGV0ZWRfbXMYASABKANCCIq1GAQyAm1zSACIAQESHgoHZGVhZF9tcxgCIAEoA0IIirUYBDICbXNIAYgBARIjCgxjYW5jZWxsZWRfbXMYAyABKANCCIq1GAQyAm1zSAKIAQESEQoJbWF4X2J5dGVzGAQgASgDQg8KDV9jb21wbGV0ZWRfbXNCCgoIX2RlYWRfbXNCDwoNX2NhbmNlbGxlZF9tcyLIAQoRTGlzdFF1ZXVlc1JlcXVlc3QSDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBBKPAQoHcGF0dGVybhhlIAEoCUJ+irUYemD/AZIBFlteLCpdKihbKl1bXiwqXSopezEsNX2qAVhBIHF1ZXVlIHBhdHRlcm4gbXVzdCBjb250YWluIDEgdG8gNSB3aWxkY2FyZHMgKCopIGFuZCBubyBjb21tYSwgZm9yIGV4YW1wbGUgdGh1bWJuYWlscy4q6AEBIlkKEkxpc3RRdWV1ZXNSZXNwb25zZRInCgZxdWV1ZXMYASADKAsyDy5jb3J2by52MS5RdWV1ZUIGirUYAhgBEhoKCWxvZ19pbmRleBjAASABKARCBoq1GAIgASJPCg9HZXRRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESDQoFdHJlbmQYZCABKAgSEgoJbWluX2luZGV4GL8BIAEoBCJOChBHZXRRdWV1ZVJlc3BvbnNlEh4KBXF1ZXVlGAEgASgLMg8uY29ydm8udjEuUXVldWUSGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIoQBChFQYXVzZVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhcKBG5vdGUYeyABKAlCCYq1GAVAAWCAIDoGmrUYAggBIiwKElBhdXNlUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJkChJSZXN1bWVRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCItChNSZXN1bWVRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImMKEURyYWluUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLAoSRHJhaW5RdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIpQBChFDbGVhclF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIEhkKEWluY2x1ZGVfd29ya2Zsb3dzGHggASgIEhQKDGtlZXBfZGVsYXllZBh9IAEoCCJmChJDbGVhclF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAESDAoEa2VwdBhkIAEoBRIZCgx3b3VsZF9kZWxldGUYZSABKAVIAIgBAUIPCg1fd291bGRfZGVsZXRlImUKE0Rlc3Ryb3lRdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIuChREZXN0cm95UXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKLAQoVU2V0Q29uY3VycmVuY3lSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhoKA21heBgCIAEoBUINirUYCXkAAAAAgIQuQRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiMAoWU2V0Q29uY3VycmVuY3lSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASKCAQoUU2V0RGVwdGhMaW1pdFJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGgoDbWF4GAIgASgFQg2KtRgJeQAAAABlzc1BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgiLwoVU2V0RGVwdGhMaW1pdFJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIo0CChJTZXRUaHJvdHRsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESSgoEcmF0ZRgCIAEoBUI8irUYOHEAAAAAAADwP3kAAAAAgIQuQaoBI3JhdGUgYW5kIHdpbmRvd19tcyBtdXN0IGJlIHBvc2l0aXZlElMKCXdpbmRvd19tcxgDIAEoBUJAirUYPDICbXNxAAAAAAAA8D95AAAAAHCZlEGqASNyYXRlIGFuZCB3aW5kb3dfbXMgbXVzdCBiZSBwb3NpdGl2ZRIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIOgaatRgCCAEiLQoTU2V0VGhyb3R0bGVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYASJnChVSZW1vdmVUaHJvdHRsZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIwChZSZW1vdmVUaHJvdHRsZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIrsBChJDb3VudFF1ZXVlc1JlcXVlc3QSkAEKB3BhdHRlcm4YASABKAlCf4q1GHtAAlgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSEgoJbWluX2luZGV4GL8BIAEoBCLeAgoTQ291bnRRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAESFgoGcGF1c2VkGAIgASgFQgaKtRgCGAESHwoPcGF1c2VkX3BhdHRlcm5zGAMgAygJQgaKtRgCGAESFwoHcGVuZGluZxgEIAEoA0IGirUYAhgBEhYKBmFjdGl2ZRgFIAEoA0IGirUYAhgBEhQKBGhlbGQYBiABKANCBoq1GAIYARIZCglzY2hlZHVsZWQYByABKANCBoq1GAIYARIYCghyZXRyeWluZxgIIAEoA0IGirUYAhgBEhkKCWNvbXBsZXRlZBgJIAEoA0IGirUYAhgBEhQKBGRlYWQYCiABKANCBoq1GAIYARIZCgljYW5jZWxsZWQYCyABKANCBoq1GAIYARIZCglzdXNwZW5kZWQYDCABKANCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEIvUBChJQYXVzZVF1ZXVlc1JlcXVlc3QSkAEKB3BhdHRlcm4YASABKAlCf4q1GHtAAlgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggAIiLgoTUGF1c2VRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAEi3QEKE1Jlc3VtZVF1ZXVlc1JlcXVlc3QSkAEKB3BhdHRlcm4YASABKAlCf4q1GHtAAlgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJNChRSZXN1bWVRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAESHAoMc3RpbGxfcGF1c2VkGAIgASgFQgaKtRgCGAEiqQIKEkNsZWFyUXVldWVzUmVxdWVzdBKQAQoHcGF0dGVybhgBIAEoCUJ/irUYe0ACWAFg/wGSARZbXiwqXSooWypdW14sKl0qKXsxLDV9qgFYQSBxdWV1ZSBwYXR0ZXJuIG11c3QgY29udGFpbiAxIHRvIDUgd2lsZGNhcmRzICgqKSBhbmQgbm8gY29tbWEsIGZvciBleGFtcGxlIHRodW1ibmFpbHMuKhIaCgdjb25maXJtGAIgASgJQgmKtRgFWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIZChFpbmNsdWRlX3dvcmtmbG93cxh4IAEoCBIUCgxrZWVwX2RlbGF5ZWQYfSABKAgicAoTQ2xlYXJRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAESFAoEa2VwdBgCIAEoBUIGirUYAhgBEhkKDHdvdWxkX2RlbGV0ZRgDIAEoBUgAiAEBQg8KDV93b3VsZF9kZWxldGUi+gEKFERlc3Ryb3lRdWV1ZXNSZXF1ZXN0EpABCgdwYXR0ZXJuGAEgASgJQn+KtRh7QAJYAWD/AZIBFlteLCpdKihbKl1bXiwqXSopezEsNX2qAVhBIHF1ZXVlIHBhdHRlcm4gbXVzdCBjb250YWluIDEgdG8gNSB3aWxkY2FyZHMgKCopIGFuZCBubyBjb21tYSwgZm9yIGV4YW1wbGUgdGh1bWJuYWlscy4qEhoKB2NvbmZpcm0YAiABKAlCCYq1GAVYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjAKFURlc3Ryb3lRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAEqkQEKCFdhaXRLaW5kEhkKFVdBSVRfS0lORF9VTlNQRUNJRklFRBAAEhQKEFdBSVRfS0lORF9TSUdOQUwQARITCg9XQUlUX0tJTkRfU0xFRVAQAhIWChJXQUlUX0tJTkRfUVVFU1RJT04QAxITCg9XQUlUX0tJTkRfQ0hJTEQQBBISCg5XQUlUX0tJTkRfUkFDRRAFMpIWCgxRdWV1ZVNlcnZpY2USggEKCkxpc3RRdWV1ZXMSGy5jb3J2by52MS5MaXN0UXVldWVzUmVxdWVzdBocLmNvcnZvLnYxLkxpc3RRdWV1ZXNSZXNwb25zZSI5kAIBorUYFAoGcXVldWVzEgRyZWFkGAMgBEABgtPkkwIYYgZxdWV1ZXMSDi9hcGkvdjEvcXVldWVzEoIBCghHZXRRdWV1ZRIZLmNvcnZvLnYxLkdldFF1ZXVlUmVxdWVzdBoaLmNvcnZvLnYxLkdldFF1ZXVlUmVzcG9uc2UiP5ACAaK1GBQKBnF1ZXVlcxIEcmVhZBgDIAJAAYLT5JMCHmIFcXVldWUSFS9hcGkvdjEvcXVldWVzL3tuYW1lfRKnAQoQTGlzdFdhaXRpbmdTdGVwcxIhLmNvcnZvLnYxLkxpc3RXYWl0aW5nU3RlcHNSZXF1ZXN0GiIuY29ydm8udjEuTGlzdFdhaXRpbmdTdGVwc1Jlc3BvbnNlIkyQAgGStRgNMgtRVUVVRV9FUlJPUqK1GBIKBGpvYnMSBHJlYWQYAyAEQAGC0+STAhwSGi9hcGkvdjEvam9icy93YWl0aW5nLXN0ZXBzEp8BCgpQYXVzZVF1ZXVlEhsuY29ydm8udjEuUGF1c2VRdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5QYXVzZVF1ZXVlUmVzcG9uc2UiVpK1GA8yC1FVRVVFX0VSUk9SQAGitRgTCgZxdWV1ZXMSBXBhdXNlGAYgAqq1GAIIEYLT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L3BhdXNlEqIBCgtSZXN1bWVRdWV1ZRIcLmNvcnZvLnYxLlJlc3VtZVF1ZXVlUmVxdWVzdBodLmNvcnZvLnYxLlJlc3VtZVF1ZXVlUmVzcG9uc2UiVpK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZyZXN1bWUYBiACqrUYAggSgtPkkwIhOgEqIhwvYXBpL3YxL3F1ZXVlcy97bmFtZX0vcmVzdW1lEp0BCgpEcmFpblF1ZXVlEhsuY29ydm8udjEuRHJhaW5RdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5EcmFpblF1ZXVlUmVzcG9uc2UiVJK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgVkcmFpbhgGIAKqtRgCCBOC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kcmFpbhKfAQoKQ2xlYXJRdWV1ZRIbLmNvcnZvLnYxLkNsZWFyUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuQ2xlYXJRdWV1ZVJlc3BvbnNlIlaStRgPMgtRVUVVRV9FUlJPUkABorUYEwoGcXVldWVzEgVjbGVhchgGIAKqtRgCCBSC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9jbGVhchKbAQoMRGVzdHJveVF1ZXVlEh0uY29ydm8udjEuRGVzdHJveVF1ZXVlUmVxdWVzdBoeLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZVJlc3BvbnNlIkyStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIFYLT5JMCFyoVL2FwaS92MS9xdWV1ZXMve25hbWV9ErMBCg5TZXRDb25jdXJyZW5jeRIfLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVxdWVzdBogLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVzcG9uc2UiXpK1GA0yC1FVRVVFX0VSUk9SorUYFwoGcXVldWVzEgljb25maWd1cmUYBiACqrUYAggWgtPkkwImOgEqIiEvYXBpL3YxL3F1ZXVlcy97bmFtZX0vY29uY3VycmVuY3kSqgEKDVNldERlcHRoTGltaXQSHi5jb3J2by52MS5TZXREZXB0aExpbWl0UmVxdWVzdBofLmNvcnZvLnYxLlNldERlcHRoTGltaXRSZXNwb25zZSJYkrUYDTILUVVFVUVfRVJST1KitRgXCgZxdWV1ZXMSCWNvbmZpZ3VyZRgGIAKqtRgCCCeC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kZXB0aBKnAQoLU2V0VGhyb3R0bGUSHC5jb3J2by52MS5TZXRUaHJvdHRsZVJlcXVlc3QaHS5jb3J2by52MS5TZXRUaHJvdHRsZVJlc3BvbnNlIluStRgNMgtRVUVVRV9FUlJPUqK1GBcKBnF1ZXVlcxIJY29uZmlndXJlGAYgAqq1GAIIF4LT5JMCIzoBKiIeL2FwaS92MS9xdWV1ZXMve25hbWV9L3Rocm90dGxlEqoBCg5SZW1vdmVUaHJvdHRsZRIfLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVxdWVzdBogLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVzcG9uc2UiVZK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACqrUYAggYgtPkkwIgKh4vYXBpL3YxL3F1ZXVlcy97bmFtZX0vdGhyb3R0bGUSowEKC0NvdW50UXVldWVzEhwuY29ydm8udjEuQ291bnRRdWV1ZXNSZXF1ZXN0Gh0uY29ydm8udjEuQ291bnRRdWV1ZXNSZXNwb25zZSJXkAIBkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBHJlYWQYAyAEQAGC0+STAiUSIy9hcGkvdjEvcXVldWVzLy0vcGF0dGVybnMve3BhdHRlcm59ErABCgtQYXVzZVF1ZXVlcxIcLmNvcnZvLnYxLlBhdXNlUXVldWVzUmVxdWVzdBodLmNvcnZvLnYxLlBhdXNlUXVldWVzUmVzcG9uc2UiZJK1GA8yC1FVRVVFX0VSUk9SQAGitRgTCgZxdWV1ZXMSBXBhdXNlGAYgAqq1GAIIS4LT5JMCLjoBKiIpL2FwaS92MS9xdWV1ZXMvLS9wYXR0ZXJucy97cGF0dGVybn0vcGF1c2USswEKDFJlc3VtZVF1ZXVlcxIdLmNvcnZvLnYxLlJlc3VtZVF1ZXVlc1JlcXVlc3QaHi5jb3J2by52MS5SZXN1bWVRdWV1ZXNSZXNwb25zZSJkkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBnJlc3VtZRgGIAKqtRgCCE2C0+STAi86ASoiKi9hcGkvdjEvcXVldWVzLy0vcGF0dGVybnMve3BhdHRlcm59L3Jlc3VtZRKuAQoLQ2xlYXJRdWV1ZXMSHC5jb3J2by52MS5DbGVhclF1ZXVlc1JlcXVlc3QaHS5jb3J2by52MS5DbGVhclF1ZXVlc1Jlc3BvbnNlImKStRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFY2xlYXIYBiACqrUYAghOgtPkkwIuOgEqIikvYXBpL3YxL3F1ZXVlcy8tL3BhdHRlcm5zL3twYXR0ZXJufS9jbGVhchKsAQoNRGVzdHJveVF1ZXVlcxIeLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZXNSZXF1ZXN0Gh8uY29ydm8udjEuRGVzdHJveVF1ZXVlc1Jlc3BvbnNlIlqStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIT4LT5JMCJSojL2FwaS92MS9xdWV1ZXMvLS9wYXR0ZXJucy97cGF0dGVybn1CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
+  fileDesc("ChRjb3J2by92MS9xdWV1ZS5wcm90bxIIY29ydm8udjEijQcKBVF1ZXVlEhYKBG5hbWUYASABKAlCCIq1GAQYAUACEhYKBnBhdXNlZBgCIAEoCEIGirUYAhgBEhcKD21heF9jb25jdXJyZW5jeRgDIAEoBRISCgpyYXRlX2xpbWl0GAQgASgFEiAKDnJhdGVfd2luZG93X21zGAUgASgFQgiKtRgEMgJtcxIuCgpjcmVhdGVkX2F0GAYgASgLMhouZ29vZ2xlLnByb3RvYnVmLlRpbWVzdGFtcBIXCgdwZW5kaW5nGAcgASgDQgaKtRgCGAESFgoGYWN0aXZlGAggASgDQgaKtRgCGAESFAoEaGVsZBgJIAEoA0IGirUYAhgBEhkKCWNvbXBsZXRlZBgKIAEoA0IGirUYAhgBEhQKBGRlYWQYCyABKANCBoq1GAIYARIZCglzY2hlZHVsZWQYDCABKANCBoq1GAIYARIYCghyZXRyeWluZxgNIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgOIAEoA0IGirUYAhgBEhgKCGVucXVldWVkGA8gASgDQgaKtRgCGAESFgoGZmFpbGVkGBAgASgDQgaKtRgCGAESNQoRb2xkZXN0X3BlbmRpbmdfYXQYESABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEhIKCW1heF9kZXB0aBiWASABKAUSFgoNaW5fcGVyX3NlY29uZBiXASABKAESFwoOb3V0X3Blcl9zZWNvbmQYmAEgASgBEhAKB3dvcmtlcnMYmQEgASgFEiUKA3doeRiaASABKAsyFy5jb3J2by52MS5FeHBsYWluUmVhc29uEg4KBXRyZW5kGJsBIAMoAxIYCg9tYXhfZ3JvdXBfZGVwdGgYnAEgASgFEhwKCWFnZWluZ19tcxidASABKANCCIq1GAQyAm1zEicKCXJldGVudGlvbhieASABKAsyEy5jb3J2by52MS5SZXRlbnRpb24SEwoKdGV4dF9pbmRleBifASABKAgSGQoQdW5maW5pc2hlZF9ieXRlcxigASABKAMSFwoOZmluaXNoZWRfYnl0ZXMYoQEgASgDEhgKB3dhaXRpbmcYtwEgASgDQgaKtRgCGAESHQoMcm9sbGluZ19iYWNrGLgBIAEoA0IGirUYAhgBEhcKBnBhcmtlZBi5ASABKANCBoq1GAIYARIaChFwYXVzZWRfYnlfcGF0dGVybhi2ASABKAkiVAoLQXdhaXRlZFN0ZXASFAoEbmFtZRgBIAEoCUIGirUYAhgBEi8KC3dhaXRpbmdfZm9yGAIgASgOMhIuY29ydm8udjEuV2FpdEtpbmRCBoq1GAIYASLMAQoLV2FpdGluZ1N0ZXASFwoFcXVldWUYASABKAlCCIq1GAQYAUACEhQKBHN0ZXAYAiABKAlCBoq1GAIYARIvCgt3YWl0aW5nX2ZvchgDIAEoDjISLmNvcnZvLnYxLldhaXRLaW5kQgaKtRgCGAESFAoEam9icxgEIAEoA0IGirUYAhgBEiMKD2xvbmdlc3Rfd2FpdF9tcxgFIAEoA0IKirUYBhgBMgJtcxIiCg5tZWRpYW5fd2FpdF9tcxgGIAEoA0IKirUYBhgBMgJtcyJuChdMaXN0V2FpdGluZ1N0ZXBzUmVxdWVzdBIYCgVxdWV1ZRgBIAEoCUIJirUYBUACYP8BEiUKBWxpbWl0GAIgASgFQhaKtRgScQAAAAAAAAAAeQAAAAAAQI9AEhIKCW1pbl9pbmRleBi/ASABKAQigwEKGExpc3RXYWl0aW5nU3RlcHNSZXNwb25zZRIsCgVzdGVwcxgBIAMoCzIVLmNvcnZvLnYxLldhaXRpbmdTdGVwQgaKtRgCGAESFAoEam9icxgCIAEoA0IGirUYAhgBEg8KB29taXR0ZWQYAyABKAUSEgoJbG9nX2luZGV4GMABIAEoBCK2AQoJUmV0ZW50aW9uEiMKDGNvbXBsZXRlZF9tcxgBIAEoA0IIirUYBDICbXNIAIgBARIeCgdkZWFkX21zGAIgASgDQgiKtRgEMgJtc0gBiAEBEiMKDGNhbmNlbGxlZF9tcxgDIAEoA0IIirUYBDICbXNIAogBARIRCgltYXhfYnl0ZXMYBCABKANCDwoNX2NvbXBsZXRlZF9tc0IKCghfZGVhZF9tc0IPCg1fY2FuY2VsbGVkX21zIsgBChFMaXN0UXVldWVzUmVxdWVzdBINCgV0cmVuZBhkIAEoCBISCgltaW5faW5kZXgYvwEgASgEEo8BCgdwYXR0ZXJuGGUgASgJQn6KtRh6YP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLiroAQEiWQoSTGlzdFF1ZXVlc1Jlc3BvbnNlEicKBnF1ZXVlcxgBIAMoCzIPLmNvcnZvLnYxLlF1ZXVlQgaKtRgCGAESGgoJbG9nX2luZGV4GMABIAEoBEIGirUYAiABIk8KD0dldFF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARINCgV0cmVuZBhkIAEoCBISCgltaW5faW5kZXgYvwEgASgEIk4KEEdldFF1ZXVlUmVzcG9uc2USHgoFcXVldWUYASABKAsyDy5jb3J2by52MS5RdWV1ZRIaCglsb2dfaW5kZXgYwAEgASgEQgaKtRgCIAEihAEKEVBhdXNlUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSFwoEbm90ZRh7IAEoCUIJirUYBUABYIAgOgaatRgCCAEiLAoSUGF1c2VRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImQKElJlc3VtZVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIi0KE1Jlc3VtZVF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiYwoRRHJhaW5RdWV1ZVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIsChJEcmFpblF1ZXVlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEilAEKEUNsZWFyUXVldWVSZXF1ZXN0EhkKBG5hbWUYASABKAlCC4q1GAdAAlgBYP8BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAgSGQoRaW5jbHVkZV93b3JrZmxvd3MYeCABKAgSFAoMa2VlcF9kZWxheWVkGH0gASgIImYKEkNsZWFyUXVldWVSZXNwb25zZRIWCgZzdGF0dXMYASABKAlCBoq1GAIYARIMCgRrZXB0GGQgASgFEhkKDHdvdWxkX2RlbGV0ZRhlIAEoBUgAiAEBQg8KDV93b3VsZF9kZWxldGUiZQoTRGVzdHJveVF1ZXVlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIi4KFERlc3Ryb3lRdWV1ZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIosBChVTZXRDb25jdXJyZW5jeVJlcXVlc3QSGQoEbmFtZRgBIAEoCUILirUYB0ACWAFg/wESGgoDbWF4GAIgASgFQg2KtRgJeQAAAACAhC5BEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASIwChZTZXRDb25jdXJyZW5jeVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBIoIBChRTZXREZXB0aExpbWl0UmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIaCgNtYXgYAiABKAVCDYq1GAl5AAAAAGXNzUESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCIvChVTZXREZXB0aExpbWl0UmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEijQIKElNldFRocm90dGxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARJKCgRyYXRlGAIgASgFQjyKtRg4cQAAAAAAAPA/eQAAAACAhC5BqgEjcmF0ZSBhbmQgd2luZG93X21zIG11c3QgYmUgcG9zaXRpdmUSUwoJd2luZG93X21zGAMgASgFQkCKtRg8MgJtc3EAAAAAAADwP3kAAAAAcJmUQaoBI3JhdGUgYW5kIHdpbmRvd19tcyBtdXN0IGJlIHBvc2l0aXZlEhsKCnJlcXVlc3RfaWQYbiABKAlCB4q1GANggAESFgoNdmFsaWRhdGVfb25seRi+ASABKAg6Bpq1GAIIASItChNTZXRUaHJvdHRsZVJlc3BvbnNlEhYKBnN0YXR1cxgBIAEoCUIGirUYAhgBImcKFVJlbW92ZVRocm90dGxlUmVxdWVzdBIZCgRuYW1lGAEgASgJQguKtRgHQAJYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjAKFlJlbW92ZVRocm90dGxlUmVzcG9uc2USFgoGc3RhdHVzGAEgASgJQgaKtRgCGAEiuwEKEkNvdW50UXVldWVzUmVxdWVzdBKQAQoHcGF0dGVybhgBIAEoCUJ/irUYe0ACWAFg/wGSARZbXiwqXSooWypdW14sKl0qKXsxLDV9qgFYQSBxdWV1ZSBwYXR0ZXJuIG11c3QgY29udGFpbiAxIHRvIDUgd2lsZGNhcmRzICgqKSBhbmQgbm8gY29tbWEsIGZvciBleGFtcGxlIHRodW1ibmFpbHMuKhISCgltaW5faW5kZXgYvwEgASgEIpIDChNDb3VudFF1ZXVlc1Jlc3BvbnNlEhcKB21hdGNoZWQYASABKAVCBoq1GAIYARIWCgZwYXVzZWQYAiABKAVCBoq1GAIYARIfCg9wYXVzZWRfcGF0dGVybnMYAyADKAlCBoq1GAIYARIXCgdwZW5kaW5nGAQgASgDQgaKtRgCGAESFgoGYWN0aXZlGAUgASgDQgaKtRgCGAESFAoEaGVsZBgGIAEoA0IGirUYAhgBEhkKCXNjaGVkdWxlZBgHIAEoA0IGirUYAhgBEhgKCHJldHJ5aW5nGAggASgDQgaKtRgCGAESGQoJY29tcGxldGVkGAkgASgDQgaKtRgCGAESFAoEZGVhZBgKIAEoA0IGirUYAhgBEhkKCWNhbmNlbGxlZBgLIAEoA0IGirUYAhgBEhcKB3dhaXRpbmcYDCABKANCBoq1GAIYARIcCgxyb2xsaW5nX2JhY2sYDSABKANCBoq1GAIYARIWCgZwYXJrZWQYDiABKANCBoq1GAIYARISCglsb2dfaW5kZXgYwAEgASgEIvUBChJQYXVzZVF1ZXVlc1JlcXVlc3QSkAEKB3BhdHRlcm4YASABKAlCf4q1GHtAAlgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIXCgRub3RlGHsgASgJQgmKtRgFQAFggAIiLgoTUGF1c2VRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAEi3QEKE1Jlc3VtZVF1ZXVlc1JlcXVlc3QSkAEKB3BhdHRlcm4YASABKAlCf4q1GHtAAlgBYP8BkgEWW14sKl0qKFsqXVteLCpdKil7MSw1faoBWEEgcXVldWUgcGF0dGVybiBtdXN0IGNvbnRhaW4gMSB0byA1IHdpbGRjYXJkcyAoKikgYW5kIG5vIGNvbW1hLCBmb3IgZXhhbXBsZSB0aHVtYm5haWxzLioSGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCCJNChRSZXN1bWVRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAESHAoMc3RpbGxfcGF1c2VkGAIgASgFQgaKtRgCGAEiqQIKEkNsZWFyUXVldWVzUmVxdWVzdBKQAQoHcGF0dGVybhgBIAEoCUJ/irUYe0ACWAFg/wGSARZbXiwqXSooWypdW14sKl0qKXsxLDV9qgFYQSBxdWV1ZSBwYXR0ZXJuIG11c3QgY29udGFpbiAxIHRvIDUgd2lsZGNhcmRzICgqKSBhbmQgbm8gY29tbWEsIGZvciBleGFtcGxlIHRodW1ibmFpbHMuKhIaCgdjb25maXJtGAIgASgJQgmKtRgFWAFg/wESGwoKcmVxdWVzdF9pZBhuIAEoCUIHirUYA2CAARIWCg12YWxpZGF0ZV9vbmx5GL4BIAEoCBIZChFpbmNsdWRlX3dvcmtmbG93cxh4IAEoCBIUCgxrZWVwX2RlbGF5ZWQYfSABKAgicAoTQ2xlYXJRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAESFAoEa2VwdBgCIAEoBUIGirUYAhgBEhkKDHdvdWxkX2RlbGV0ZRgDIAEoBUgAiAEBQg8KDV93b3VsZF9kZWxldGUi+gEKFERlc3Ryb3lRdWV1ZXNSZXF1ZXN0EpABCgdwYXR0ZXJuGAEgASgJQn+KtRh7QAJYAWD/AZIBFlteLCpdKihbKl1bXiwqXSopezEsNX2qAVhBIHF1ZXVlIHBhdHRlcm4gbXVzdCBjb250YWluIDEgdG8gNSB3aWxkY2FyZHMgKCopIGFuZCBubyBjb21tYSwgZm9yIGV4YW1wbGUgdGh1bWJuYWlscy4qEhoKB2NvbmZpcm0YAiABKAlCCYq1GAVYAWD/ARIbCgpyZXF1ZXN0X2lkGG4gASgJQgeKtRgDYIABEhYKDXZhbGlkYXRlX29ubHkYvgEgASgIIjAKFURlc3Ryb3lRdWV1ZXNSZXNwb25zZRIXCgdtYXRjaGVkGAEgASgFQgaKtRgCGAEqkQEKCFdhaXRLaW5kEhkKFVdBSVRfS0lORF9VTlNQRUNJRklFRBAAEhQKEFdBSVRfS0lORF9TSUdOQUwQARITCg9XQUlUX0tJTkRfU0xFRVAQAhIWChJXQUlUX0tJTkRfUVVFU1RJT04QAxITCg9XQUlUX0tJTkRfQ0hJTEQQBBISCg5XQUlUX0tJTkRfUkFDRRAFMpIWCgxRdWV1ZVNlcnZpY2USggEKCkxpc3RRdWV1ZXMSGy5jb3J2by52MS5MaXN0UXVldWVzUmVxdWVzdBocLmNvcnZvLnYxLkxpc3RRdWV1ZXNSZXNwb25zZSI5kAIBorUYFAoGcXVldWVzEgRyZWFkGAMgBEABgtPkkwIYYgZxdWV1ZXMSDi9hcGkvdjEvcXVldWVzEoIBCghHZXRRdWV1ZRIZLmNvcnZvLnYxLkdldFF1ZXVlUmVxdWVzdBoaLmNvcnZvLnYxLkdldFF1ZXVlUmVzcG9uc2UiP5ACAaK1GBQKBnF1ZXVlcxIEcmVhZBgDIAJAAYLT5JMCHmIFcXVldWUSFS9hcGkvdjEvcXVldWVzL3tuYW1lfRKnAQoQTGlzdFdhaXRpbmdTdGVwcxIhLmNvcnZvLnYxLkxpc3RXYWl0aW5nU3RlcHNSZXF1ZXN0GiIuY29ydm8udjEuTGlzdFdhaXRpbmdTdGVwc1Jlc3BvbnNlIkyQAgGStRgNMgtRVUVVRV9FUlJPUqK1GBIKBGpvYnMSBHJlYWQYAyAEQAGC0+STAhwSGi9hcGkvdjEvam9icy93YWl0aW5nLXN0ZXBzEp8BCgpQYXVzZVF1ZXVlEhsuY29ydm8udjEuUGF1c2VRdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5QYXVzZVF1ZXVlUmVzcG9uc2UiVpK1GA8yC1FVRVVFX0VSUk9SQAGitRgTCgZxdWV1ZXMSBXBhdXNlGAYgAqq1GAIIEYLT5JMCIDoBKiIbL2FwaS92MS9xdWV1ZXMve25hbWV9L3BhdXNlEqIBCgtSZXN1bWVRdWV1ZRIcLmNvcnZvLnYxLlJlc3VtZVF1ZXVlUmVxdWVzdBodLmNvcnZvLnYxLlJlc3VtZVF1ZXVlUmVzcG9uc2UiVpK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZyZXN1bWUYBiACqrUYAggSgtPkkwIhOgEqIhwvYXBpL3YxL3F1ZXVlcy97bmFtZX0vcmVzdW1lEp0BCgpEcmFpblF1ZXVlEhsuY29ydm8udjEuRHJhaW5RdWV1ZVJlcXVlc3QaHC5jb3J2by52MS5EcmFpblF1ZXVlUmVzcG9uc2UiVJK1GA0yC1FVRVVFX0VSUk9SorUYEwoGcXVldWVzEgVkcmFpbhgGIAKqtRgCCBOC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kcmFpbhKfAQoKQ2xlYXJRdWV1ZRIbLmNvcnZvLnYxLkNsZWFyUXVldWVSZXF1ZXN0GhwuY29ydm8udjEuQ2xlYXJRdWV1ZVJlc3BvbnNlIlaStRgPMgtRVUVVRV9FUlJPUkABorUYEwoGcXVldWVzEgVjbGVhchgGIAKqtRgCCBSC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9jbGVhchKbAQoMRGVzdHJveVF1ZXVlEh0uY29ydm8udjEuRGVzdHJveVF1ZXVlUmVxdWVzdBoeLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZVJlc3BvbnNlIkyStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIFYLT5JMCFyoVL2FwaS92MS9xdWV1ZXMve25hbWV9ErMBCg5TZXRDb25jdXJyZW5jeRIfLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVxdWVzdBogLmNvcnZvLnYxLlNldENvbmN1cnJlbmN5UmVzcG9uc2UiXpK1GA0yC1FVRVVFX0VSUk9SorUYFwoGcXVldWVzEgljb25maWd1cmUYBiACqrUYAggWgtPkkwImOgEqIiEvYXBpL3YxL3F1ZXVlcy97bmFtZX0vY29uY3VycmVuY3kSqgEKDVNldERlcHRoTGltaXQSHi5jb3J2by52MS5TZXREZXB0aExpbWl0UmVxdWVzdBofLmNvcnZvLnYxLlNldERlcHRoTGltaXRSZXNwb25zZSJYkrUYDTILUVVFVUVfRVJST1KitRgXCgZxdWV1ZXMSCWNvbmZpZ3VyZRgGIAKqtRgCCCeC0+STAiA6ASoiGy9hcGkvdjEvcXVldWVzL3tuYW1lfS9kZXB0aBKnAQoLU2V0VGhyb3R0bGUSHC5jb3J2by52MS5TZXRUaHJvdHRsZVJlcXVlc3QaHS5jb3J2by52MS5TZXRUaHJvdHRsZVJlc3BvbnNlIluStRgNMgtRVUVVRV9FUlJPUqK1GBcKBnF1ZXVlcxIJY29uZmlndXJlGAYgAqq1GAIIF4LT5JMCIzoBKiIeL2FwaS92MS9xdWV1ZXMve25hbWV9L3Rocm90dGxlEqoBCg5SZW1vdmVUaHJvdHRsZRIfLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVxdWVzdBogLmNvcnZvLnYxLlJlbW92ZVRocm90dGxlUmVzcG9uc2UiVZK1GA0yC1FVRVVFX0VSUk9SorUYFAoGcXVldWVzEgZkZWxldGUYBiACqrUYAggYgtPkkwIgKh4vYXBpL3YxL3F1ZXVlcy97bmFtZX0vdGhyb3R0bGUSowEKC0NvdW50UXVldWVzEhwuY29ydm8udjEuQ291bnRRdWV1ZXNSZXF1ZXN0Gh0uY29ydm8udjEuQ291bnRRdWV1ZXNSZXNwb25zZSJXkAIBkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBHJlYWQYAyAEQAGC0+STAiUSIy9hcGkvdjEvcXVldWVzLy0vcGF0dGVybnMve3BhdHRlcm59ErABCgtQYXVzZVF1ZXVlcxIcLmNvcnZvLnYxLlBhdXNlUXVldWVzUmVxdWVzdBodLmNvcnZvLnYxLlBhdXNlUXVldWVzUmVzcG9uc2UiZJK1GA8yC1FVRVVFX0VSUk9SQAGitRgTCgZxdWV1ZXMSBXBhdXNlGAYgAqq1GAIIS4LT5JMCLjoBKiIpL2FwaS92MS9xdWV1ZXMvLS9wYXR0ZXJucy97cGF0dGVybn0vcGF1c2USswEKDFJlc3VtZVF1ZXVlcxIdLmNvcnZvLnYxLlJlc3VtZVF1ZXVlc1JlcXVlc3QaHi5jb3J2by52MS5SZXN1bWVRdWV1ZXNSZXNwb25zZSJkkrUYDTILUVVFVUVfRVJST1KitRgUCgZxdWV1ZXMSBnJlc3VtZRgGIAKqtRgCCE2C0+STAi86ASoiKi9hcGkvdjEvcXVldWVzLy0vcGF0dGVybnMve3BhdHRlcm59L3Jlc3VtZRKuAQoLQ2xlYXJRdWV1ZXMSHC5jb3J2by52MS5DbGVhclF1ZXVlc1JlcXVlc3QaHS5jb3J2by52MS5DbGVhclF1ZXVlc1Jlc3BvbnNlImKStRgNMgtRVUVVRV9FUlJPUqK1GBMKBnF1ZXVlcxIFY2xlYXIYBiACqrUYAghOgtPkkwIuOgEqIikvYXBpL3YxL3F1ZXVlcy8tL3BhdHRlcm5zL3twYXR0ZXJufS9jbGVhchKsAQoNRGVzdHJveVF1ZXVlcxIeLmNvcnZvLnYxLkRlc3Ryb3lRdWV1ZXNSZXF1ZXN0Gh8uY29ydm8udjEuRGVzdHJveVF1ZXVlc1Jlc3BvbnNlIlqStRgNMgtRVUVVRV9FUlJPUqK1GBQKBnF1ZXVlcxIGZGVsZXRlGAYgAqq1GAIIT4LT5JMCJSojL2FwaS92MS9xdWV1ZXMvLS9wYXR0ZXJucy97cGF0dGVybn1CKVonY29ydm8uZGV2L2NvcnZvL2dlbi9nby9jb3J2by92MTtjb3J2b3YxYgZwcm90bzM", [file_corvo_options_v1_options, file_corvo_v1_explain, file_google_api_annotations, file_google_protobuf_timestamp]);
 
 /**
  * A queue with its settings and job counts.
@@ -106,9 +106,7 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   dead: bigint;
 
   /**
-   * The number of jobs in the state `scheduled`. This includes the jobs that are waiting for their scheduled time,
-   * which the `delayed` field counts. It also includes jobs that are waiting for one of their steps, such as a sleep or
-   * a child job.
+   * The number of jobs that are waiting for their scheduled time.
    *
    * @generated from field: int64 scheduled = 12;
    */
@@ -237,18 +235,25 @@ export type Queue = Message<"corvo.v1.Queue"> & {
   finishedBytes: bigint;
 
   /**
-   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
+   * The number of workflows that are waiting for a step, such as a sleep, a signal or a child job.
    *
-   * @generated from field: int64 suspended = 180;
+   * @generated from field: int64 waiting = 183;
    */
-  suspended: bigint;
+  waiting: bigint;
 
   /**
-   * The number of `scheduled` jobs that are waiting for their scheduled time, and are not suspended.
+   * The number of workflows that are rolling back.
    *
-   * @generated from field: int64 delayed = 181;
+   * @generated from field: int64 rolling_back = 184;
    */
-  delayed: bigint;
+  rollingBack: bigint;
+
+  /**
+   * The number of workflows that are waiting for a person to retry or cancel them.
+   *
+   * @generated from field: int64 parked = 185;
+   */
+  parked: bigint;
 
   /**
    * The paused pattern that matches the queue, if there is one. The queue stays paused until you resume that pattern.
@@ -264,6 +269,34 @@ export type Queue = Message<"corvo.v1.Queue"> & {
  */
 export const QueueSchema: GenMessage<Queue> = /*@__PURE__*/
   messageDesc(file_corvo_v1_queue, 0);
+
+/**
+ * A step at which a workflow is waiting.
+ *
+ * @generated from message corvo.v1.AwaitedStep
+ */
+export type AwaitedStep = Message<"corvo.v1.AwaitedStep"> & {
+  /**
+   * The step's full name.
+   *
+   * @generated from field: string name = 1;
+   */
+  name: string;
+
+  /**
+   * What the step is waiting for.
+   *
+   * @generated from field: corvo.v1.WaitKind waiting_for = 2;
+   */
+  waitingFor: WaitKind;
+};
+
+/**
+ * Describes the message corvo.v1.AwaitedStep.
+ * Use `create(AwaitedStepSchema)` to create a new message.
+ */
+export const AwaitedStepSchema: GenMessage<AwaitedStep> = /*@__PURE__*/
+  messageDesc(file_corvo_v1_queue, 1);
 
 /**
  * The jobs of one queue that are waiting at the same step.
@@ -322,7 +355,7 @@ export type WaitingStep = Message<"corvo.v1.WaitingStep"> & {
  * Use `create(WaitingStepSchema)` to create a new message.
  */
 export const WaitingStepSchema: GenMessage<WaitingStep> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 1);
+  messageDesc(file_corvo_v1_queue, 2);
 
 /**
  * The parameters of `ListWaitingSteps`.
@@ -359,10 +392,10 @@ export type ListWaitingStepsRequest = Message<"corvo.v1.ListWaitingStepsRequest"
  * Use `create(ListWaitingStepsRequestSchema)` to create a new message.
  */
 export const ListWaitingStepsRequestSchema: GenMessage<ListWaitingStepsRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 2);
+  messageDesc(file_corvo_v1_queue, 3);
 
 /**
- * The steps at which suspended jobs are waiting.
+ * The steps at which workflows are waiting.
  *
  * @generated from message corvo.v1.ListWaitingStepsResponse
  */
@@ -375,11 +408,12 @@ export type ListWaitingStepsResponse = Message<"corvo.v1.ListWaitingStepsRespons
   steps: WaitingStep[];
 
   /**
-   * The number of suspended jobs. Each job counts once, even if its steps are not listed.
+   * The number of jobs that are waiting at a step, including those that a question holds. Each job counts once, even if
+   * its steps are not listed.
    *
-   * @generated from field: int64 suspended = 2;
+   * @generated from field: int64 jobs = 2;
    */
-  suspended: bigint;
+  jobs: bigint;
 
   /**
    * The number of steps that were left out because of `limit`.
@@ -401,7 +435,7 @@ export type ListWaitingStepsResponse = Message<"corvo.v1.ListWaitingStepsRespons
  * Use `create(ListWaitingStepsResponseSchema)` to create a new message.
  */
 export const ListWaitingStepsResponseSchema: GenMessage<ListWaitingStepsResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 3);
+  messageDesc(file_corvo_v1_queue, 4);
 
 /**
  * How long finished jobs are kept. The server's default applies to each duration that is not set.
@@ -443,7 +477,7 @@ export type Retention = Message<"corvo.v1.Retention"> & {
  * Use `create(RetentionSchema)` to create a new message.
  */
 export const RetentionSchema: GenMessage<Retention> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 4);
+  messageDesc(file_corvo_v1_queue, 5);
 
 /**
  * The parameters of `ListQueues`.
@@ -480,7 +514,7 @@ export type ListQueuesRequest = Message<"corvo.v1.ListQueuesRequest"> & {
  * Use `create(ListQueuesRequestSchema)` to create a new message.
  */
 export const ListQueuesRequestSchema: GenMessage<ListQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 5);
+  messageDesc(file_corvo_v1_queue, 6);
 
 /**
  * The result of `ListQueues`.
@@ -508,7 +542,7 @@ export type ListQueuesResponse = Message<"corvo.v1.ListQueuesResponse"> & {
  * Use `create(ListQueuesResponseSchema)` to create a new message.
  */
 export const ListQueuesResponseSchema: GenMessage<ListQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 6);
+  messageDesc(file_corvo_v1_queue, 7);
 
 /**
  * The parameters of `GetQueue`.
@@ -545,7 +579,7 @@ export type GetQueueRequest = Message<"corvo.v1.GetQueueRequest"> & {
  * Use `create(GetQueueRequestSchema)` to create a new message.
  */
 export const GetQueueRequestSchema: GenMessage<GetQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 7);
+  messageDesc(file_corvo_v1_queue, 8);
 
 /**
  * The result of `GetQueue`.
@@ -573,7 +607,7 @@ export type GetQueueResponse = Message<"corvo.v1.GetQueueResponse"> & {
  * Use `create(GetQueueResponseSchema)` to create a new message.
  */
 export const GetQueueResponseSchema: GenMessage<GetQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 8);
+  messageDesc(file_corvo_v1_queue, 9);
 
 /**
  * The parameters of `PauseQueue`.
@@ -618,7 +652,7 @@ export type PauseQueueRequest = Message<"corvo.v1.PauseQueueRequest"> & {
  * Use `create(PauseQueueRequestSchema)` to create a new message.
  */
 export const PauseQueueRequestSchema: GenMessage<PauseQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 9);
+  messageDesc(file_corvo_v1_queue, 10);
 
 /**
  * The result of `PauseQueue`.
@@ -639,7 +673,7 @@ export type PauseQueueResponse = Message<"corvo.v1.PauseQueueResponse"> & {
  * Use `create(PauseQueueResponseSchema)` to create a new message.
  */
 export const PauseQueueResponseSchema: GenMessage<PauseQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 10);
+  messageDesc(file_corvo_v1_queue, 11);
 
 /**
  * The parameters of `ResumeQueue`.
@@ -676,7 +710,7 @@ export type ResumeQueueRequest = Message<"corvo.v1.ResumeQueueRequest"> & {
  * Use `create(ResumeQueueRequestSchema)` to create a new message.
  */
 export const ResumeQueueRequestSchema: GenMessage<ResumeQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 11);
+  messageDesc(file_corvo_v1_queue, 12);
 
 /**
  * The result of `ResumeQueue`.
@@ -697,7 +731,7 @@ export type ResumeQueueResponse = Message<"corvo.v1.ResumeQueueResponse"> & {
  * Use `create(ResumeQueueResponseSchema)` to create a new message.
  */
 export const ResumeQueueResponseSchema: GenMessage<ResumeQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 12);
+  messageDesc(file_corvo_v1_queue, 13);
 
 /**
  * The parameters of `DrainQueue`.
@@ -734,7 +768,7 @@ export type DrainQueueRequest = Message<"corvo.v1.DrainQueueRequest"> & {
  * Use `create(DrainQueueRequestSchema)` to create a new message.
  */
 export const DrainQueueRequestSchema: GenMessage<DrainQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 13);
+  messageDesc(file_corvo_v1_queue, 14);
 
 /**
  * The result of `DrainQueue`.
@@ -755,7 +789,7 @@ export type DrainQueueResponse = Message<"corvo.v1.DrainQueueResponse"> & {
  * Use `create(DrainQueueResponseSchema)` to create a new message.
  */
 export const DrainQueueResponseSchema: GenMessage<DrainQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 14);
+  messageDesc(file_corvo_v1_queue, 15);
 
 /**
  * The parameters of `ClearQueue`.
@@ -806,7 +840,7 @@ export type ClearQueueRequest = Message<"corvo.v1.ClearQueueRequest"> & {
  * Use `create(ClearQueueRequestSchema)` to create a new message.
  */
 export const ClearQueueRequestSchema: GenMessage<ClearQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 15);
+  messageDesc(file_corvo_v1_queue, 16);
 
 /**
  * The result of `ClearQueue`.
@@ -842,7 +876,7 @@ export type ClearQueueResponse = Message<"corvo.v1.ClearQueueResponse"> & {
  * Use `create(ClearQueueResponseSchema)` to create a new message.
  */
 export const ClearQueueResponseSchema: GenMessage<ClearQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 16);
+  messageDesc(file_corvo_v1_queue, 17);
 
 /**
  * The parameters of `DestroyQueue`.
@@ -879,7 +913,7 @@ export type DestroyQueueRequest = Message<"corvo.v1.DestroyQueueRequest"> & {
  * Use `create(DestroyQueueRequestSchema)` to create a new message.
  */
 export const DestroyQueueRequestSchema: GenMessage<DestroyQueueRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 17);
+  messageDesc(file_corvo_v1_queue, 18);
 
 /**
  * The result of `DestroyQueue`.
@@ -900,7 +934,7 @@ export type DestroyQueueResponse = Message<"corvo.v1.DestroyQueueResponse"> & {
  * Use `create(DestroyQueueResponseSchema)` to create a new message.
  */
 export const DestroyQueueResponseSchema: GenMessage<DestroyQueueResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 18);
+  messageDesc(file_corvo_v1_queue, 19);
 
 /**
  * The parameters of `SetConcurrency`.
@@ -944,7 +978,7 @@ export type SetConcurrencyRequest = Message<"corvo.v1.SetConcurrencyRequest"> & 
  * Use `create(SetConcurrencyRequestSchema)` to create a new message.
  */
 export const SetConcurrencyRequestSchema: GenMessage<SetConcurrencyRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 19);
+  messageDesc(file_corvo_v1_queue, 20);
 
 /**
  * The result of `SetConcurrency`.
@@ -965,7 +999,7 @@ export type SetConcurrencyResponse = Message<"corvo.v1.SetConcurrencyResponse"> 
  * Use `create(SetConcurrencyResponseSchema)` to create a new message.
  */
 export const SetConcurrencyResponseSchema: GenMessage<SetConcurrencyResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 20);
+  messageDesc(file_corvo_v1_queue, 21);
 
 /**
  * The parameters of `SetDepthLimit`.
@@ -1009,7 +1043,7 @@ export type SetDepthLimitRequest = Message<"corvo.v1.SetDepthLimitRequest"> & {
  * Use `create(SetDepthLimitRequestSchema)` to create a new message.
  */
 export const SetDepthLimitRequestSchema: GenMessage<SetDepthLimitRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 21);
+  messageDesc(file_corvo_v1_queue, 22);
 
 /**
  * The result of `SetDepthLimit`.
@@ -1030,7 +1064,7 @@ export type SetDepthLimitResponse = Message<"corvo.v1.SetDepthLimitResponse"> & 
  * Use `create(SetDepthLimitResponseSchema)` to create a new message.
  */
 export const SetDepthLimitResponseSchema: GenMessage<SetDepthLimitResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 22);
+  messageDesc(file_corvo_v1_queue, 23);
 
 /**
  * The parameters of `SetThrottle`.
@@ -1081,7 +1115,7 @@ export type SetThrottleRequest = Message<"corvo.v1.SetThrottleRequest"> & {
  * Use `create(SetThrottleRequestSchema)` to create a new message.
  */
 export const SetThrottleRequestSchema: GenMessage<SetThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 23);
+  messageDesc(file_corvo_v1_queue, 24);
 
 /**
  * The result of `SetThrottle`.
@@ -1102,7 +1136,7 @@ export type SetThrottleResponse = Message<"corvo.v1.SetThrottleResponse"> & {
  * Use `create(SetThrottleResponseSchema)` to create a new message.
  */
 export const SetThrottleResponseSchema: GenMessage<SetThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 24);
+  messageDesc(file_corvo_v1_queue, 25);
 
 /**
  * The parameters of `RemoveThrottle`.
@@ -1139,7 +1173,7 @@ export type RemoveThrottleRequest = Message<"corvo.v1.RemoveThrottleRequest"> & 
  * Use `create(RemoveThrottleRequestSchema)` to create a new message.
  */
 export const RemoveThrottleRequestSchema: GenMessage<RemoveThrottleRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 25);
+  messageDesc(file_corvo_v1_queue, 26);
 
 /**
  * The result of `RemoveThrottle`.
@@ -1160,7 +1194,7 @@ export type RemoveThrottleResponse = Message<"corvo.v1.RemoveThrottleResponse"> 
  * Use `create(RemoveThrottleResponseSchema)` to create a new message.
  */
 export const RemoveThrottleResponseSchema: GenMessage<RemoveThrottleResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 26);
+  messageDesc(file_corvo_v1_queue, 27);
 
 /**
  * The parameters of `CountQueues`.
@@ -1190,7 +1224,7 @@ export type CountQueuesRequest = Message<"corvo.v1.CountQueuesRequest"> & {
  * Use `create(CountQueuesRequestSchema)` to create a new message.
  */
 export const CountQueuesRequestSchema: GenMessage<CountQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 27);
+  messageDesc(file_corvo_v1_queue, 28);
 
 /**
  * The result of `CountQueues`.
@@ -1241,7 +1275,7 @@ export type CountQueuesResponse = Message<"corvo.v1.CountQueuesResponse"> & {
   held: bigint;
 
   /**
-   * The number of jobs in the state `scheduled`.
+   * The number of jobs that are waiting for their scheduled time.
    *
    * @generated from field: int64 scheduled = 7;
    */
@@ -1276,11 +1310,25 @@ export type CountQueuesResponse = Message<"corvo.v1.CountQueuesResponse"> & {
   cancelled: bigint;
 
   /**
-   * The number of jobs that are suspended until a step finishes. Each of them also counts as `scheduled` or `held`.
+   * The number of workflows that are waiting for a step, such as a sleep, a signal or a child job.
    *
-   * @generated from field: int64 suspended = 12;
+   * @generated from field: int64 waiting = 12;
    */
-  suspended: bigint;
+  waiting: bigint;
+
+  /**
+   * The number of workflows that are rolling back.
+   *
+   * @generated from field: int64 rolling_back = 13;
+   */
+  rollingBack: bigint;
+
+  /**
+   * The number of workflows that are waiting for a person to retry or cancel them.
+   *
+   * @generated from field: int64 parked = 14;
+   */
+  parked: bigint;
 
   /**
    * The position in the replicated log that this response reflects.
@@ -1295,7 +1343,7 @@ export type CountQueuesResponse = Message<"corvo.v1.CountQueuesResponse"> & {
  * Use `create(CountQueuesResponseSchema)` to create a new message.
  */
 export const CountQueuesResponseSchema: GenMessage<CountQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 28);
+  messageDesc(file_corvo_v1_queue, 29);
 
 /**
  * The parameters of `PauseQueues`.
@@ -1340,7 +1388,7 @@ export type PauseQueuesRequest = Message<"corvo.v1.PauseQueuesRequest"> & {
  * Use `create(PauseQueuesRequestSchema)` to create a new message.
  */
 export const PauseQueuesRequestSchema: GenMessage<PauseQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 29);
+  messageDesc(file_corvo_v1_queue, 30);
 
 /**
  * The result of `PauseQueues`.
@@ -1361,7 +1409,7 @@ export type PauseQueuesResponse = Message<"corvo.v1.PauseQueuesResponse"> & {
  * Use `create(PauseQueuesResponseSchema)` to create a new message.
  */
 export const PauseQueuesResponseSchema: GenMessage<PauseQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 30);
+  messageDesc(file_corvo_v1_queue, 31);
 
 /**
  * The parameters of `ResumeQueues`.
@@ -1398,7 +1446,7 @@ export type ResumeQueuesRequest = Message<"corvo.v1.ResumeQueuesRequest"> & {
  * Use `create(ResumeQueuesRequestSchema)` to create a new message.
  */
 export const ResumeQueuesRequestSchema: GenMessage<ResumeQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 31);
+  messageDesc(file_corvo_v1_queue, 32);
 
 /**
  * The result of `ResumeQueues`.
@@ -1426,7 +1474,7 @@ export type ResumeQueuesResponse = Message<"corvo.v1.ResumeQueuesResponse"> & {
  * Use `create(ResumeQueuesResponseSchema)` to create a new message.
  */
 export const ResumeQueuesResponseSchema: GenMessage<ResumeQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 32);
+  messageDesc(file_corvo_v1_queue, 33);
 
 /**
  * The parameters of `ClearQueues`.
@@ -1484,7 +1532,7 @@ export type ClearQueuesRequest = Message<"corvo.v1.ClearQueuesRequest"> & {
  * Use `create(ClearQueuesRequestSchema)` to create a new message.
  */
 export const ClearQueuesRequestSchema: GenMessage<ClearQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 33);
+  messageDesc(file_corvo_v1_queue, 34);
 
 /**
  * The result of `ClearQueues`.
@@ -1520,7 +1568,7 @@ export type ClearQueuesResponse = Message<"corvo.v1.ClearQueuesResponse"> & {
  * Use `create(ClearQueuesResponseSchema)` to create a new message.
  */
 export const ClearQueuesResponseSchema: GenMessage<ClearQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 34);
+  messageDesc(file_corvo_v1_queue, 35);
 
 /**
  * The parameters of `DestroyQueues`.
@@ -1564,7 +1612,7 @@ export type DestroyQueuesRequest = Message<"corvo.v1.DestroyQueuesRequest"> & {
  * Use `create(DestroyQueuesRequestSchema)` to create a new message.
  */
 export const DestroyQueuesRequestSchema: GenMessage<DestroyQueuesRequest> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 35);
+  messageDesc(file_corvo_v1_queue, 36);
 
 /**
  * The result of `DestroyQueues`.
@@ -1585,10 +1633,10 @@ export type DestroyQueuesResponse = Message<"corvo.v1.DestroyQueuesResponse"> & 
  * Use `create(DestroyQueuesResponseSchema)` to create a new message.
  */
 export const DestroyQueuesResponseSchema: GenMessage<DestroyQueuesResponse> = /*@__PURE__*/
-  messageDesc(file_corvo_v1_queue, 36);
+  messageDesc(file_corvo_v1_queue, 37);
 
 /**
- * What a suspended job is waiting for at one step.
+ * What a workflow is waiting for at one step.
  *
  * @generated from enum corvo.v1.WaitKind
  */
@@ -1629,7 +1677,7 @@ export enum WaitKind {
   CHILD = 4,
 
   /**
-   * The step is waiting for the first of several other steps and signals.
+   * The step is waiting for the first of several child jobs and signals.
    *
    * @generated from enum value: WAIT_KIND_RACE = 5;
    */
@@ -1671,7 +1719,7 @@ export const QueueService: GenService<{
     output: typeof GetQueueResponseSchema;
   },
   /**
-   * Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have waited. The
+   * Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited. The
    * steps with the most jobs come first. A job that is waiting at several steps counts once for each of them. This
    * method does not need the search index.
    *

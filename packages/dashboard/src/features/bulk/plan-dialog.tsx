@@ -94,8 +94,7 @@ function Matching({ query, nowMs, ...props }: Omit<PlanProps, "scope"> & Matches
 
 const groupsShown = 4;
 
-const stateText = ({ state, holdKind, suspended }: BulkGroup): string =>
-  [state, holdKind, suspended && "suspended"].filter(Boolean).join(", ");
+const stateText = ({ state, holdKind }: BulkGroup): string => [state, holdKind].filter(Boolean).join(", ");
 
 /** Shows the jobs that the preview has found. */
 function Counted({ preview, action, query }: { preview: PreviewBulkResponse; action: BulkAction; query: string }) {
@@ -127,7 +126,7 @@ function Counted({ preview, action, query }: { preview: PreviewBulkResponse; act
           </div>
         )}
       </dl>
-      {(groups.length > 1 || groups[0]?.holdKind || groups[0]?.suspended) && (
+      {(groups.length > 1 || groups[0]?.holdKind) && (
         <ul className="plan-groups">
           {groups.slice(0, groupsShown).map((group) => (
             <li key={group.queue + stateText(group)}>

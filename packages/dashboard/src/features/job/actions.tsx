@@ -46,7 +46,7 @@ export function useJobActions(onDeleted: () => void) {
   const force = (id: string) => (): void => setDialog(<ForceDialog jobId={id} onClose={close} />);
   const hold = (id: string) => (): void => void act(calls.hold(id), { done: "Job held" });
 
-  const buttons = ({ id, state, suspended, holds, stepCount, ending }: Job): ReactNode => (
+  const buttons = ({ id, state, holds, stepCount, ending }: Job): ReactNode => (
     <>
       <HoldButtons
         key={id}
@@ -67,7 +67,7 @@ export function useJobActions(onDeleted: () => void) {
           Retry
         </ActionButton>
       )}
-      {canWait.has(state) && state !== JobState.PENDING && !suspended && (
+      {canWait.has(state) && state !== JobState.PENDING && (
         <ActionButton call={calls.retry(id, state)} icon="resume" data-key="r" onClick={retry(id, state)}>
           Run now
         </ActionButton>

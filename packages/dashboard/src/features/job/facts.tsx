@@ -34,12 +34,12 @@ export function JobFacts({ job }: { job: Job }) {
     ["Unique key", job.uniqueKey && <span className="mono">{job.uniqueKey}</span>],
     ...(job.flow ? flowRows(job.queue, job.flow) : []),
     // The server does not count an attempt while it is suspended.
-    ["Attempts", job.suspended ? job.attempt + 1 : attemptsText(job)],
+    ["Attempts", job.awaited ? job.attempt + 1 : attemptsText(job)],
     ["Time limit", job.timeLimitMs > 0n && `${duration(Number(job.timeLimitMs))} per attempt`],
     ["Retry backoff", backoff],
     ["Worker", job.workerId && [job.workerId, job.hostname].filter(Boolean).join(", ")],
     ["Lease expires", time(job.leaseExpiresAt)],
-    ["Scheduled for", !job.suspended && time(job.scheduledAt)],
+    ["Scheduled for", !job.awaited && time(job.scheduledAt)],
     ["Expires", time(job.expireAt)],
     ["Parent", job.parentId && <JobLink id={job.parentId} step={job.parentStep} />],
     [

@@ -83,7 +83,7 @@ export default function JobPage({ params: { id } }: PageProps) {
 
 function Summary({ job }: { job: Job }) {
   const waits = job.state === JobState.PENDING || job.state === JobState.RETRYING || job.state === JobState.SCHEDULED;
-  const attempt = job.suspended
+  const attempt = job.awaited
     ? "suspended, using no worker"
     : waits
       ? `waiting for attempt ${attemptsText({ ...job, attempt: job.attempt + 1 })}`

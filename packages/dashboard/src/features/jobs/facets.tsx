@@ -66,10 +66,7 @@ export function Facets({ query, sample, onChange }: FacetProps & Sample) {
         ))}
       </fieldset>
       {offers("hold", "held") && <Values name="hold" title="Kind of hold" query={query} onChange={onChange} />}
-      {offers("suspended", "held", "scheduled") && (
-        <Values name="suspended" title="Suspended" query={query} onChange={onChange} />
-      )}
-      {["step", "waiting_for", "waiting"].some((name) => offers(name)) || termValue(query, "suspended") === "true" ? (
+      {["step", "waiting_for", "waiting"].some((name) => offers(name)) || termValue(query, "state") === "waiting" ? (
         <>
           <Values name="step" title="Waiting at step" query={query} onChange={onChange} />
           <Values name="waiting_for" title="Waiting for" query={query} onChange={onChange} />

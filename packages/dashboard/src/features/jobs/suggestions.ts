@@ -17,7 +17,7 @@ export function useSuggestions(typed: string): { text: string; note: string }[] 
     return () => clearTimeout(timer);
   }, [typed]);
   const [, name, prefix] =
-    /^(queue|state|hold|suspended|step|waiting_for|priority|worker|group|sequence|(?:tag|payload)(?:\.\w+)+):([^\s"]{0,60})$/.exec(
+    /^(queue|state|hold|step|waiting_for|priority|worker|group|sequence|(?:tag|payload)(?:\.\w+)+):([^\s"]{0,60})$/.exec(
       settled,
     ) ?? [];
   const request = name ? { by: [countedField(name)], prefix } : skipToken;

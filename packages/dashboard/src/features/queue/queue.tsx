@@ -105,9 +105,9 @@ function Summary({ queue, now }: { queue: Queue; now: number }) {
     <>
       <b>{first}.</b>{" "}
       {queue.pending === 0n ? "No jobs are pending." : `${count(queue.pending, "job is", "jobs are")} pending.`}{" "}
-      {queue.suspended > 0n && (
+      {queue.waiting > 0n && (
         <Link className="link" to={withQuery("workflows", { queue: queue.name })}>
-          {count(queue.suspended, "job is", "jobs are")} waiting at a step.
+          {count(queue.waiting, "job is", "jobs are")} waiting at a step.
         </Link>
       )}
     </>
@@ -141,16 +141,16 @@ function Content({ queue, workers }: { queue: Queue; workers: readonly Worker[] 
             tabs={[
               { title: "Running and pending", note: amount(queue.active + queue.pending), states: "active,pending" },
               { title: "Retrying", note: amount(queue.retrying), states: "retrying" },
-              { title: "Scheduled", note: amount(queue.delayed), states: "scheduled", suspended: false },
-              { title: "Suspended", note: amount(queue.suspended), states: "scheduled,held", suspended: true },
+              { title: "Scheduled", note: amount(queue.scheduled), states: "scheduled" },
+              { title: "Waiting", note: amount(queue.waiting), states: "waiting" },
               { title: "Held", note: amount(queue.held), states: "held" },
               { title: "Dead", note: amount(queue.dead), states: "dead" },
               { title: "Completed", note: amount(queue.completed), states: "completed" },
             ]
               .map(
-                ({ states, suspended, ...tab }): Tab => ({
+                ({ states, ...tab }): Tab => ({
                   ...tab,
-                  content: () => <JobsIn key={states} queue={queue.name} states={states} suspended={suspended} />,
+                  content: () => <JobsIn key={states} queue={queue.name} states={states} />,
                 }),
               )
               .concat(
@@ -257,9 +257,9 @@ function Charts({ stats: { data: stats, atMs: now, isLoading }, range }: { stats
   );
 }
 
-function JobsIn({ queue, states, suspended }: { queue: string; states: string; suspended?: boolean }) {
-  const query = `queue:${inQuotes(queue)} state:${states}${suspended === undefined ? "" : ` suspended:${suspended}`}`;
-  const found = useJobs({ queue, state: states.split(","), suspended }, query);
+function JobsIn({ queue, states }: { queue: string; states: string }) {
+  const query = `queue:${inQuotes(queue)} state:${states}`;
+  const found = useJobs({ queue, state: states.split(",") }, query);
   const { list, jobs } = found;
   return (
     <div className="job-list">

@@ -111,12 +111,12 @@ export default function WorkflowsPage() {
   );
 }
 
-function Summary({ steps, suspended, queue }: { steps: readonly WaitingStep[]; suspended: bigint; queue: string }) {
+function Summary({ steps, jobs, queue }: { steps: readonly WaitingStep[]; jobs: bigint; queue: string }) {
   const longest = steps.reduce((a, b) => (b.longestWaitMs > a.longestWaitMs ? b : a));
   return (
     <>
       <b>
-        {count(suspended, "job is", "jobs are")} waiting at a step{queue && ` in ${queue}`}.
+        {count(jobs, "job is", "jobs are")} waiting at a step{queue && ` in ${queue}`}.
       </b>{" "}
       The longest wait is {age(Number(longest.longestWaitMs))}
       {longest.step && `, at ${longest.step}`}

@@ -9,7 +9,7 @@ const tenMinutes = 10;
 /** Per-minute rows are kept for a day. They are then merged into ten-minute rows, which are kept for a week. */
 const minutesKept = 24 * 60;
 const tensKept = 7 * 24 * 60;
-/** Rows take 208 bytes each, so this limits them to 40 MiB. Beyond the limit, the oldest rows are removed. */
+/** Rows take 216 bytes each, so this limits them to 41 MiB. Beyond the limit, the oldest rows are removed. */
 const rowsMax = 200_000;
 
 /** The upper bounds of the histogram buckets in milliseconds. One more bucket counts all longer durations. */
@@ -40,10 +40,10 @@ enum I {
   before = 3,
   /** The length of the row's period in minutes, which is 1 or 10. */
   span = 4,
-  /** Five columns with the number of pending, active, held, retrying and scheduled jobs when the row was created. */
+  /** Eight columns with the number of jobs in each unfinished state when the row was created. */
   depth = 14,
-  wait = 20,
-  run = 36,
+  wait = 22,
+  run = 38,
 }
 const strideBytes = (I.run + buckets) * 4;
 
@@ -60,12 +60,15 @@ export interface CountRecord {
   held: number;
   deleted: number;
   requeued: number;
-  /** This field and the next four count the jobs in each state at the start of the period. */
+  /** This field and the next seven count the jobs in each state at the start of the period. */
   pending: number;
   active: number;
   heldDepth: number;
   retrying: number;
   scheduled: number;
+  waiting: number;
+  rollingBack: number;
+  parked: number;
   /** `wait` and `run` are histograms of waiting and running times, with the buckets of `histogramBoundsMs`. */
   wait: number[];
   run: number[];
@@ -165,8 +168,8 @@ export class Counters extends Pages {
     if (row !== -1 && this.int(row, I.minute) === this.minute) return row;
     const made = this.make(queue.serial, this.minute, 1, row);
     queue.counts = made;
-    const { pending, active, held, retrying, scheduled } = queue;
-    this.setDepth(made, pending, active, held, retrying, scheduled);
+    const { pending, active, held, retrying, scheduled, waiting, rollingBack, parked } = queue;
+    this.setDepth(made, pending, active, held, retrying, scheduled, waiting, rollingBack, parked);
     return made;
   }
 
@@ -210,7 +213,7 @@ export class Counters extends Pages {
     let ten = this.findTen(queue, minute);
     if (ten === -1) {
       ten = this.make(queue, minute, tenMinutes, -1);
-      for (let i = I.depth; i < I.depth + 5; i++) this.setInt(ten, i, this.int(row, i));
+      for (let i = I.depth; i < I.wait; i++) this.setInt(ten, i, this.int(row, i));
     }
     this.addCounts(ten, row, 1);
   }
@@ -414,6 +417,9 @@ function recordOf(at: (field: number) => number): CountRecord {
     heldDepth: at(I.depth + 2),
     retrying: at(I.depth + 3),
     scheduled: at(I.depth + 4),
+    waiting: at(I.depth + 5),
+    rollingBack: at(I.depth + 6),
+    parked: at(I.depth + 7),
     wait: many(I.wait),
     run: many(I.run),
   };

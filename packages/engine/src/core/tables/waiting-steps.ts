@@ -77,6 +77,8 @@ const kindNames: Record<number, string> = {
   [WaitKind.RACE]: "race",
 };
 
+const bySince = (a: AwaitedStep, b: AwaitedStep): number => a.sinceMs - b.sinceMs;
+
 export class WaitingSteps {
   /** Has only the queues with suspended jobs. A deleted queue stays until its jobs have been freed. */
   private readonly byQueue = new Map<Queue, QueueSteps>();
@@ -91,7 +93,7 @@ export class WaitingSteps {
     if (owner.jobs++ === 0) this.byQueue.set(queue, owner);
     const members = new Map<StepGroup, Member>();
     let first: Member | undefined;
-    for (const { name, kind, sinceMs } of steps.sort((a, b) => a.sinceMs - b.sinceMs)) {
+    for (const { name, kind, sinceMs } of steps.sort(bySince)) {
       const group = groupOf(owner, stepPattern(name), kind);
       const known = members.get(group);
       if (known !== undefined) (known.later ??= new Map()).set(name, sinceMs);
@@ -177,12 +179,17 @@ export class WaitingSteps {
     return steps;
   }
 
-  /** Returns the JSON of a job's `SearchableStep` list, or undefined if the job is not suspended. */
+  /** Returns the step at which a job has been waiting longest, if it is waiting. */
+  longestOf(row: number): AwaitedStep | undefined {
+    return this.stepsOf(row, 0).sort(bySince).at(0);
+  }
+
+  /** Returns the JSON of a job's `SearchableStep` list, oldest first, or undefined if the job is not suspended. */
   searchableJson(row: number): string | undefined {
     if (this.first(row) === undefined) return undefined;
-    const steps = this.stepsOf(row, searchableStepsMax).map(
-      ({ name, kind, sinceMs }): SearchableStep => [name, stepPattern(name), waitKindName(kind), sinceMs],
-    );
+    const steps = this.stepsOf(row, searchableStepsMax)
+      .sort(bySince)
+      .map(({ name, kind, sinceMs }): SearchableStep => [name, stepPattern(name), waitKindName(kind), sinceMs]);
     return JSON.stringify(steps);
   }
 

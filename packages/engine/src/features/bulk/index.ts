@@ -50,17 +50,8 @@ export const BulkOutcome = {
   wrongState: 3,
   refused: 4,
   again: 5,
-  needsFromStep: 6,
 } as const;
-export const bulkOutcomeNames = [
-  "waiting",
-  "done",
-  "not_found",
-  "wrong_state",
-  "refused",
-  "waiting",
-  "needs_from_step",
-] as const;
+export const bulkOutcomeNames = ["waiting", "done", "not_found", "wrong_state", "refused", "waiting"] as const;
 
 const runningMax = 32;
 /** A task whose command is not larger is possible also while memory is short: some thousand jobs. */
@@ -102,7 +93,6 @@ export interface BulkTaskRecord {
   affected: number;
   notFound: number;
   wrongState: number;
-  needsFromStep: number;
   refused: number;
   createdMs: number;
   stepMs: number;
@@ -145,7 +135,7 @@ const tasks = defineTable({
   relativeTimers: true,
   value: BulkTaskTextSchema,
   numbers: ["processed", "affected", "notFound", "wrongState", "refused", "nextBlock", "endedMs", "stepMs"],
-  integers: ["state", "needsFromStep"],
+  integers: ["state"],
   flags: ["allNamespaces"],
   // A task lists jobs of all the queues that its creator could access.
   allows: (_s, { isConfinedAdmin, queueScope }, task) =>
@@ -305,7 +295,7 @@ function runChunk(s: State, c: Command): Refusal | undefined {
   s.tenant = tenant;
   s.needsResponse = needsResponse;
   if (task !== undefined && stored !== undefined) {
-    const counters = [undefined, "affected", "notFound", "wrongState", "refused", undefined, "needsFromStep"] as const;
+    const counters = [undefined, "affected", "notFound", "wrongState", "refused"] as const;
     for (const [i, at] of positions.entries()) {
       const counter = counters[outcomes[i]];
       if (known[at] !== BulkOutcome.waiting || counter === undefined) continue;
@@ -328,8 +318,7 @@ function bulkOutcome(refusal: Refusal | undefined): number {
   if (refusal === staleLookup) return BulkOutcome.again;
   // With a field, the error is about something that the job refers to, such as one of its limits.
   if (refusal.reason === "NOT_FOUND" && refusal.field === undefined) return BulkOutcome.notFound;
-  if (refusal.reason !== "WRONG_STATE") return BulkOutcome.refused;
-  return refusal.field === "from_step" ? BulkOutcome.needsFromStep : BulkOutcome.wrongState;
+  return refusal.reason === "WRONG_STATE" ? BulkOutcome.wrongState : BulkOutcome.refused;
 }
 
 function endTask(s: State, task: Task, state: number): void {
@@ -355,7 +344,6 @@ function readTask(s: State, tenant: Tenant, task: Task): BulkTaskRecord {
     affected,
     notFound,
     wrongState,
-    needsFromStep,
     refused,
     nextBlock,
     endedMs,
@@ -375,7 +363,6 @@ function readTask(s: State, tenant: Tenant, task: Task): BulkTaskRecord {
       affected,
       notFound,
       wrongState,
-      needsFromStep,
       refused,
       nextBlock,
       endedMs,

@@ -158,7 +158,9 @@ const counted = [
   "completed",
   "dead",
   "cancelled",
-  "suspended",
+  "waiting",
+  "rollingBack",
+  "parked",
 ] as const;
 
 function count(s: State, tenant: Tenant, pattern: string) {

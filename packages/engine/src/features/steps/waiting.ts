@@ -99,7 +99,7 @@ export const listWaitingSteps = query(QueueService.method.listWaitingSteps, (s, 
   }));
   return {
     steps,
-    suspended: BigInt(queues.reduce((sum, queue) => sum + s.waitingSteps.jobsIn(queue), 0)),
+    jobs: BigInt(queues.reduce((sum, queue) => sum + s.waitingSteps.jobsIn(queue), 0)),
     omitted: groups.length - steps.length,
     logIndex: BigInt(s.appliedIndex),
   };

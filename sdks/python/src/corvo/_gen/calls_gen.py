@@ -94,6 +94,7 @@ from .types_gen import (
     FoundJob,
     AgentPosition,
     HoldInfo,
+    AwaitedStep,
     BudgetInfo,
     UsageSummary,
     UsageTotals,
@@ -192,6 +193,7 @@ from .types_gen import (
     decode_found_job,
     decode_agent_position,
     decode_hold_info,
+    decode_awaited_step,
     decode_budget_info,
     decode_usage_summary,
     decode_usage_totals,
@@ -697,10 +699,10 @@ class SearchBase(Calls):
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or
-                `payload.PATH`. Each field is counted separately. `waiting_step` gives patterns such as
-                `translate/*`, and a job that is waiting at several of them counts once for each. If you omit
-                this list, you get only the total. The list can have at most 8 items.
+                `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field
+                is counted separately. `waiting_step` gives patterns such as `translate/*`, and a job that is
+                waiting at several of them counts once for each. If you omit this list, you get only the total.
+                The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -734,7 +736,7 @@ class SearchBase(Calls):
         result: TextMatches = decode_text_matches(response)
         return result
 
-    async def preview(self, action: BulkAction, filter: JobFilter) -> BulkPreview:
+    async def preview(self, action: BulkAction, filter: JobFilter, *, force: bool | None = None) -> BulkPreview:
         """Shows which jobs a bulk action would affect, without changing them. The response includes a token, valid
         for 15 minutes, that you can pass to `Bulk` to act on exactly those jobs.
 
@@ -743,10 +745,12 @@ class SearchBase(Calls):
                 jobs are eligible.
             filter: Selects all jobs that match a search. The filter needs at least one condition, and
                 unknown or empty conditions are rejected. To select every job, set `attempt_min` to 0.
+            force: Previews the action as `Bulk` performs it with `force`.
         """
         request = bulk_pb2.PreviewBulkRequest(
             action=convert.one_of("action", action, ["retry", "delete", "cancel", "move", "requeue", "change_priority", "hold", "approve", "reject"]),
             filter=encode_job_filter(convert.without_none(filter)),
+            force=force,
         )
         response = await self._connection.call(request, bulk_pb2.PreviewBulkResponse)
         result: BulkPreview = decode_bulk_preview(response)
@@ -785,8 +789,8 @@ class SearchBase(Calls):
 
         Args:
             task_id: The ID of the background task.
-            outcome: Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`,
-                `needs_from_step`, `refused` or `waiting`. By default you get all jobs.
+            outcome: Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or
+                `waiting`. By default you get all jobs.
         """
         request = bulk_pb2.ListBulkItemsRequest(
             id=task_id,
@@ -1606,9 +1610,9 @@ class ClientBase(Calls):
         return result
 
     async def waiting_steps(self, *, queue: str | None = None, limit: int | None = None) -> WaitingSteps:
-        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have
-        waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
-        each of them. This method does not need the search index.
+        """Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited.
+        The steps with the most jobs come first. A job that is waiting at several steps counts once for each of
+        them. This method does not need the search index.
 
         Args:
             queue: Lists only the steps of this queue. By default, you get the steps of all queues.
@@ -2731,10 +2735,10 @@ class SyncSearchBase(SyncCalls):
         Args:
             filter: Selects the jobs to count. By default all jobs are counted.
             by: The fields to group by: `state`, `queue`, `priority`, `error_group`, `worker_id`, `group`,
-                `sequence`, `hold_kind`, `suspended`, `waiting_step`, `waiting_for`, `tags.KEY` or
-                `payload.PATH`. Each field is counted separately. `waiting_step` gives patterns such as
-                `translate/*`, and a job that is waiting at several of them counts once for each. If you omit
-                this list, you get only the total. The list can have at most 8 items.
+                `sequence`, `hold_kind`, `waiting_step`, `waiting_for`, `tags.KEY` or `payload.PATH`. Each field
+                is counted separately. `waiting_step` gives patterns such as `translate/*`, and a job that is
+                waiting at several of them counts once for each. If you omit this list, you get only the total.
+                The list can have at most 8 items.
             prefix: Counts only the field values that start with this text, which is useful for autocomplete.
             limit: The maximum number of values to return for each field, from 1 to 100. The default is 10.
         """
@@ -2754,7 +2758,7 @@ class SyncSearchBase(SyncCalls):
         """
         return run(self._calls.fulltext(text, limit=limit))
 
-    def preview(self, action: BulkAction, filter: JobFilter) -> BulkPreview:
+    def preview(self, action: BulkAction, filter: JobFilter, *, force: bool | None = None) -> BulkPreview:
         """Shows which jobs a bulk action would affect, without changing them. The response includes a token, valid
         for 15 minutes, that you can pass to `Bulk` to act on exactly those jobs.
 
@@ -2763,8 +2767,9 @@ class SyncSearchBase(SyncCalls):
                 jobs are eligible.
             filter: Selects all jobs that match a search. The filter needs at least one condition, and
                 unknown or empty conditions are rejected. To select every job, set `attempt_min` to 0.
+            force: Previews the action as `Bulk` performs it with `force`.
         """
-        return run(self._calls.preview(action, filter))
+        return run(self._calls.preview(action, filter, force=force))
 
     def task(self, task_id: str) -> BulkTask:
         """Returns the status and progress of a background task.
@@ -2790,8 +2795,8 @@ class SyncSearchBase(SyncCalls):
 
         Args:
             task_id: The ID of the background task.
-            outcome: Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`,
-                `needs_from_step`, `refused` or `waiting`. By default you get all jobs.
+            outcome: Returns only jobs with this outcome: `done`, `not_found`, `wrong_state`, `refused` or
+                `waiting`. By default you get all jobs.
         """
         return iterate(self._calls.task_items(task_id, outcome=outcome))
 
@@ -3373,9 +3378,9 @@ class SyncClientBase(SyncCalls):
         return run(self._calls.queue(queue))
 
     def waiting_steps(self, *, queue: str | None = None, limit: int | None = None) -> WaitingSteps:
-        """Lists the steps at which suspended jobs are waiting, with the number of jobs and how long they have
-        waited. The steps with the most jobs come first. A job that is waiting at several steps counts once for
-        each of them. This method does not need the search index.
+        """Lists the steps at which workflows are waiting, with the number of jobs and how long they have waited.
+        The steps with the most jobs come first. A job that is waiting at several steps counts once for each of
+        them. This method does not need the search index.
 
         Args:
             queue: Lists only the steps of this queue. By default, you get the steps of all queues.

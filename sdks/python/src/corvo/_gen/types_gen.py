@@ -42,6 +42,7 @@ from .words_gen import (
 __all__ = [
     "AgentPosition",
     "Artifact",
+    "AwaitedStep",
     "BatchCounts",
     "Dependency",
     "Event",
@@ -67,8 +68,7 @@ class Explanation:
     Attributes:
         job_id: The ID of the job.
         queue: The queue that the job belongs to.
-        state: The job's state: `pending`, `scheduled`, `active`, `retrying`, `held`, `completed`, `dead` or
-            `cancelled`.
+        state: The job's state, such as `pending`, `waiting` or `dead`.
         summary: A human-readable explanation of the most important reason.
         reasons: All reasons why the job is not running. The reasons that you can act on come first.
         place: The job's position in its queue, where 1 means that it is next. It is None if the job is not
@@ -213,9 +213,7 @@ class QueueInfo:
         held: The number of jobs that are held for approval.
         completed: The number of completed jobs that are still stored.
         dead: The number of dead jobs that are still stored.
-        scheduled: The number of jobs in the state `scheduled`. This includes the jobs that are waiting for
-            their scheduled time, which the `delayed` field counts. It also includes jobs that are waiting for
-            one of their steps, such as a sleep or a child job.
+        scheduled: The number of jobs that are waiting for their scheduled time.
         retrying: The number of jobs that are waiting to be retried.
         cancelled: The number of cancelled jobs that are still stored.
         enqueued: The total number of stored jobs in all states.
@@ -237,10 +235,10 @@ class QueueInfo:
         unfinished_bytes: The disk space that unfinished jobs' large payloads, checkpoints and results use on
             each node, in bytes.
         finished_bytes: The disk space that finished jobs use on each node, in bytes.
-        suspended: The number of jobs that are suspended until a step finishes. Each of them also counts as
-            `scheduled` or `held`.
-        delayed: The number of `scheduled` jobs that are waiting for their scheduled time, and are not
-            suspended.
+        waiting: The number of workflows that are waiting for a step, such as a sleep, a signal or a child
+            job.
+        rolling_back: The number of workflows that are rolling back.
+        parked: The number of workflows that are waiting for a person to retry or cancel them.
         paused_by_pattern: The paused pattern that matches the queue, if there is one. The queue stays paused
             until you resume that pattern.
     """
@@ -273,8 +271,9 @@ class QueueInfo:
     text_index: bool
     unfinished_bytes: int
     finished_bytes: int
-    suspended: int
-    delayed: int
+    waiting: int
+    rolling_back: int
+    parked: int
     paused_by_pattern: str | None
 
 
@@ -308,8 +307,9 @@ def decode_queue_info(message: queue_pb2.Queue) -> QueueInfo:
         text_index=message.text_index,
         unfinished_bytes=message.unfinished_bytes,
         finished_bytes=message.finished_bytes,
-        suspended=message.suspended,
-        delayed=message.delayed,
+        waiting=message.waiting,
+        rolling_back=message.rolling_back,
+        parked=message.parked,
         paused_by_pattern=message.paused_by_pattern or None,
     )
 
@@ -342,23 +342,24 @@ def decode_retention(message: queue_pb2.Retention) -> Retention:
 
 @dataclass(frozen=True, slots=True)
 class WaitingSteps:
-    """The steps at which suspended jobs are waiting.
+    """The steps at which workflows are waiting.
 
     Attributes:
         steps: The steps, starting with the one that has the most jobs.
-        suspended: The number of suspended jobs. Each job counts once, even if its steps are not listed.
+        jobs: The number of jobs that are waiting at a step, including those that a question holds. Each job
+            counts once, even if its steps are not listed.
         omitted: The number of steps that were left out because of `limit`.
     """
 
     steps: list[WaitingStep]
-    suspended: int
+    jobs: int
     omitted: int
 
 
 def decode_waiting_steps(message: queue_pb2.ListWaitingStepsResponse) -> WaitingSteps:
     return WaitingSteps(
         steps=[decode_waiting_step(item) for item in message.steps],
-        suspended=message.suspended,
+        jobs=message.jobs,
         omitted=message.omitted,
     )
 
@@ -430,13 +431,15 @@ class QueueTotals:
         pending: The number of jobs that are waiting for a worker.
         active: The number of jobs that are running.
         held: The number of jobs that are held for approval.
-        scheduled: The number of jobs in the state `scheduled`.
+        scheduled: The number of jobs that are waiting for their scheduled time.
         retrying: The number of jobs that are waiting to be retried.
         completed: The number of completed jobs that are still stored.
         dead: The number of dead jobs that are still stored.
         cancelled: The number of cancelled jobs that are still stored.
-        suspended: The number of jobs that are suspended until a step finishes. Each of them also counts as
-            `scheduled` or `held`.
+        waiting: The number of workflows that are waiting for a step, such as a sleep, a signal or a child
+            job.
+        rolling_back: The number of workflows that are rolling back.
+        parked: The number of workflows that are waiting for a person to retry or cancel them.
     """
 
     matched: int
@@ -450,7 +453,9 @@ class QueueTotals:
     completed: int
     dead: int
     cancelled: int
-    suspended: int
+    waiting: int
+    rolling_back: int
+    parked: int
 
 
 def decode_queue_totals(message: queue_pb2.CountQueuesResponse) -> QueueTotals:
@@ -466,7 +471,9 @@ def decode_queue_totals(message: queue_pb2.CountQueuesResponse) -> QueueTotals:
         completed=message.completed,
         dead=message.dead,
         cancelled=message.cancelled,
-        suspended=message.suspended,
+        waiting=message.waiting,
+        rolling_back=message.rolling_back,
+        parked=message.parked,
     )
 
 
@@ -1664,7 +1671,7 @@ class JobFilter:
     Attributes:
         queue: Matches jobs in this queue.
         state: Matches jobs in any of these states: `pending`, `scheduled`, `active`, `retrying`, `held`,
-            `completed`, `dead` or `cancelled`.
+            `waiting`, `rolling_back`, `parked`, `completed`, `dead` or `cancelled`.
         priority: Matches jobs with this priority. From highest to lowest, the priorities are `critical`,
             `high`, `normal`, and the digits `3` to `9`.
         tags: Matches jobs that have all of these tags with these values. Numbers are compared by value. Use
@@ -1710,16 +1717,13 @@ class JobFilter:
         hold_kind: Matches held jobs whose first listed hold has one of these kinds, such as `question`,
             `policy` or `budget`. That is the hold to which an approval or rejection applies by default. The list
             can have at most 100 items.
-        suspended: If true, matches only jobs that are suspended until a step finishes. If false, matches
-            only the other jobs.
-        waiting_step: Matches suspended jobs that are waiting at this step. Give the step's name, such as
+        waiting_step: Matches workflows that are waiting at this step. Give the step's name, such as
             `translate/17`, or its pattern as `waiting_steps` returns it, such as `translate/*`. If you set
             several conditions that start with `waiting`, one step must meet all of them.
-        waiting_for: Matches suspended jobs that are waiting for any of these: `signal`, `sleep`, `question`,
+        waiting_for: Matches workflows that are waiting for any of these: `signal`, `sleep`, `question`,
             `child` or `race`. The list can have at most 100 items.
-        waiting_since_after: Matches suspended jobs that are waiting at a step that started after this time.
-        waiting_since_before: Matches suspended jobs that are waiting at a step that started before this
-            time.
+        waiting_since_after: Matches workflows that are waiting at a step that started after this time.
+        waiting_since_before: Matches workflows that are waiting at a step that started before this time.
     """
 
     queue: str | None = convert.OMITTED
@@ -1757,7 +1761,6 @@ class JobFilter:
     limit_name: str | None = convert.OMITTED
     limit_key: str | None = convert.OMITTED
     hold_kind: Sequence[HoldKind] | None = convert.OMITTED
-    suspended: bool | None = convert.OMITTED
     waiting_step: str | None = convert.OMITTED
     waiting_for: Sequence[WaitKind] | None = convert.OMITTED
     waiting_since_after: datetime | None = convert.OMITTED
@@ -1802,7 +1805,6 @@ def encode_job_filter(value: JobFilter) -> search_pb2.SearchFilter:
         limit_name=None if value.limit_name is None else convert.not_empty("limit_name", value.limit_name),
         limit_key=value.limit_key,
         hold_kind=None if value.hold_kind is None else [convert.one_of("hold_kind", item, ["operator", "handler", "policy", "max_iterations", "max_cost", "budget", "job_budget", "reservation", "unknown_limit", "failed_sequence", "question", "rejected", "imported", "repetition", "undeleted"]) for item in convert.items("hold_kind", convert.not_empty("hold_kind", value.hold_kind))],
-        suspended=value.suspended,
         waiting_step=None if value.waiting_step is None else convert.not_empty("waiting_step", value.waiting_step),
         waiting_for=None if value.waiting_for is None else [convert.one_of("waiting_for", item, ["signal", "sleep", "question", "child", "race"]) for item in convert.items("waiting_for", convert.not_empty("waiting_for", value.waiting_for))],
         waiting_since_after=None if value.waiting_since_after is None else convert.timestamp("waiting_since_after", value.waiting_since_after),
@@ -2175,8 +2177,11 @@ class FoundJob:
         flow: The job's limits, group and sequence, if it has any.
         holds: The job's holds, newest first, except that a question comes last. It is empty unless the job
             is held.
-        suspended: True if the job is suspended until a step finishes. Its state is then `scheduled` or
-            `held`.
+        awaited: The step at which the workflow has been waiting longest. It is set only while the job waits
+            without a worker.
+        undo_count: How many undos the workflow has.
+        undone_count: How many of those undos have completed or were skipped. A finished job has rolled back
+            if this is not 0 and equals `undo_count`.
     """
 
     id: str
@@ -2207,7 +2212,9 @@ class FoundJob:
     agent: AgentPosition | None
     flow: Flow | None
     holds: list[HoldInfo]
-    suspended: bool
+    awaited: AwaitedStep | None
+    undo_count: int
+    undone_count: int
 
     @property
     def payload(self) -> Any:
@@ -2252,7 +2259,9 @@ def decode_found_job(message: search_pb2.JobSummary) -> FoundJob:
         agent=decode_agent_position(message.agent) if message.HasField("agent") else None,
         flow=decode_flow(message.flow) if message.HasField("flow") else None,
         holds=[decode_hold_info(item) for item in message.holds],
-        suspended=message.suspended,
+        awaited=decode_awaited_step(message.awaited) if message.HasField("awaited") else None,
+        undo_count=message.undo_count,
+        undone_count=message.undone_count,
     )
 
 
@@ -2325,6 +2334,26 @@ def decode_hold_info(message: hold_pb2.Hold) -> HoldInfo:
         policy=message.policy or None,
         amount_usd=message.amount_usd,
         created_at=message.created_at.ToDatetime(UTC) if message.HasField("created_at") else None,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class AwaitedStep:
+    """A step at which a workflow is waiting.
+
+    Attributes:
+        name: The step's full name.
+        waiting_for: What the step is waiting for.
+    """
+
+    name: str
+    waiting_for: WaitKind
+
+
+def decode_awaited_step(message: queue_pb2.AwaitedStep) -> AwaitedStep:
+    return AwaitedStep(
+        name=message.name,
+        waiting_for=convert.enum_word(queue_pb2.WaitKind, "WAIT_KIND_", message.waiting_for),
     )
 
 
@@ -2575,14 +2604,12 @@ class BulkGroup:
         hold_kind: Why these jobs are held, such as `budget`. If a job has several holds, this is the kind of
             the first entry in its `holds`. An approval or rejection would apply to that hold. The field is empty
             unless the jobs are held.
-        suspended: True if the jobs are suspended until a step finishes.
     """
 
     queue: str
     state: JobState
     count: int
     hold_kind: str | None
-    suspended: bool
 
 
 def decode_bulk_group(message: bulk_pb2.BulkGroup) -> BulkGroup:
@@ -2591,7 +2618,6 @@ def decode_bulk_group(message: bulk_pb2.BulkGroup) -> BulkGroup:
         state=convert.word(message.state),
         count=message.count,
         hold_kind=message.hold_kind or None,
-        suspended=message.suspended,
     )
 
 
@@ -2617,7 +2643,7 @@ class BulkTask:
         note: The explanation that was given when the task was started.
         spread: The period over which the task spreads its work in seconds. It is 0 if the task runs as fast
             as possible.
-        force: True if a `cancel` action immediately stops jobs that have steps.
+        force: True if a `cancel` or `delete` action leaves the work of workflows in place.
     """
 
     id: str
@@ -2668,10 +2694,7 @@ class BulkItemOutcome:
         outcome: `done` if the job was changed, or `waiting` if the task has not reached it yet. Any other
             value says why the job was skipped. `not_found` means that the job no longer exists, `wrong_state`
             that its state does not allow the action or that it changed after it was selected, and `refused` that
-            the action failed with another error. `needs_from_step` means that you must choose where the job
-            restarts, so retry it individually with `from_step` or `from_start`. This applies to a job with steps
-            that has completed, has been rolled back, or has run steps to compensate for a failure or
-            cancellation.
+            the action failed with another error.
     """
 
     job_id: str
@@ -3036,6 +3059,11 @@ class StatsPoint:
             single queue.
         scheduled: The number of scheduled jobs at the start of the interval. It is set only if you request a
             single queue.
+        waiting: The number of waiting workflows at the start of the interval. It is set only if you request
+            a single queue.
+        rolling_back: The number of workflows that were rolling back at that time. It is set only if you
+            request a single queue.
+        parked: The number of parked workflows at that time. It is set only if you request a single queue.
         wait: A histogram of how long jobs waited for a worker. Each entry is the number of jobs in one
             bucket. The response's `bounds_ms` gives the buckets' upper bounds in milliseconds.
         run: A histogram of how long attempts ran. Each entry is the number of attempts in one bucket. The
@@ -3055,6 +3083,9 @@ class StatsPoint:
     held: int
     retrying: int
     scheduled: int
+    waiting: int
+    rolling_back: int
+    parked: int
     wait: list[int]
     run: list[int]
 
@@ -3074,6 +3105,9 @@ def decode_stats_point(message: stats_pb2.StatsPoint) -> StatsPoint:
         held=message.held,
         retrying=message.retrying,
         scheduled=message.scheduled,
+        waiting=message.waiting,
+        rolling_back=message.rolling_back,
+        parked=message.parked,
         wait=[item for item in message.wait],
         run=[item for item in message.run],
     )
@@ -3888,8 +3922,8 @@ class JobInfo(Generic[Result]):
         step_count: The number of steps that the job has recorded.
         parent_step: The name of the parent's step that enqueued this job and receives its result, if there
             is one.
-        suspended: True while the job is waiting for its steps, such as a sleep or a child job, without
-            occupying a worker.
+        awaited: The step at which the workflow has been waiting longest. It is set only while the job waits
+            without a worker.
         holds: The job's holds, newest first, except that a question comes last. A finished job keeps the
             holds that still need a reviewer's approval, so that they apply again if you retry the job.
         idempotency_key: The job's idempotency key, if it has one.
@@ -3958,7 +3992,7 @@ class JobInfo(Generic[Result]):
     time_limit: float
     step_count: int
     parent_step: str | None
-    suspended: bool
+    awaited: AwaitedStep | None
     holds: list[HoldInfo]
     idempotency_key: str | None
     callback_of: JobBatch | None
@@ -4049,7 +4083,7 @@ def decode_job_info(message: job_pb2.Job) -> JobInfo:
         time_limit=message.time_limit_ms / 1000,
         step_count=message.step_count,
         parent_step=message.parent_step or None,
-        suspended=message.suspended,
+        awaited=decode_awaited_step(message.awaited) if message.HasField("awaited") else None,
         holds=[decode_hold_info(item) for item in message.holds],
         idempotency_key=message.idempotency_key or None,
         callback_of=decode_job_batch(message.callback_of) if message.HasField("callback_of") else None,

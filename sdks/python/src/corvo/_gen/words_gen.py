@@ -18,6 +18,7 @@ __all__ = [
     "SequenceMode",
     "StepKind",
     "StepState",
+    "WaitKind",
 ]
 """The types that `corvo` exports. The others are in `corvo.admin`."""
 
@@ -26,7 +27,7 @@ WaitCode = Literal["ready", "in_line", "queue_paused", "concurrency_limit", "thr
 details.
 """
 WaitKind = Literal["signal", "sleep", "question", "child", "race"]
-"""What a suspended job is waiting for at one step."""
+"""What a workflow is waiting for at one step."""
 JobState = Literal["pending", "active", "held", "completed", "retrying", "dead", "cancelled", "scheduled", "waiting", "rolling_back", "parked"]
 """The state of a job."""
 SequenceMode = Literal["append", "replace", "collect", "cancel"]
