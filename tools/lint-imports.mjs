@@ -65,8 +65,8 @@ const forbidden = [
     to: { path: "^sdks/typescript/src/", pathNot: "^sdks/typescript/src/($1/|index\\.ts$)" },
   },
   {
-    name: "only the SDK's files in steps/ may be part of a cycle",
-    from: { path: "^sdks/typescript/src/", pathNot: "^sdks/typescript/src/steps/" },
+    name: "no file of the SDK may be part of a cycle",
+    from: { path: "^sdks/typescript/src/" },
     to: { circular: true },
   },
   {

@@ -7,6 +7,11 @@ import { type CorvoClient, CorvoError, connect } from "@corvo/sdk";
 export interface TestServerOptions {
   /** Flags of `corvo server`, without the leading dashes. For example: `{ "max-payload-size": "1MiB" }`. */
   flags?: Readonly<Record<string, string>>;
+  /**
+   * Whether the server makes a workflow's handler start again from the top after every step, as it would after a crash.
+   * That exposes side effects outside of steps. Default: true.
+   */
+  forceReplay?: boolean;
 }
 
 export interface AdvanceOptions {
@@ -49,7 +54,8 @@ const defaultFlags = {
  * the package `@corvo/cli` puts it, and then on the PATH. It rejects if the executable is missing or a flag is invalid.
  */
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
-  const { url, stop: stopProcess } = await startProcess({ ...defaultFlags, ...options.flags });
+  const { flags, forceReplay = true } = options;
+  const { url, stop: stopProcess } = await startProcess({ ...defaultFlags, ...flags }, forceReplay);
   let nowMs = await moveClock(url, 0, false).catch(async (error: unknown) => {
     await stopProcess();
     throw error;
@@ -77,11 +83,15 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
   };
 }
 
-async function startProcess(flags: Record<string, string>): Promise<{ url: string; stop(): Promise<void> }> {
+async function startProcess(
+  flags: Record<string, string>,
+  forceReplay: boolean,
+): Promise<{ url: string; stop(): Promise<void> }> {
   if (process.platform === "win32")
     throw new Error("Corvo's server does not run on Windows itself. Run these tests inside WSL 2.");
   const program = process.env.CORVO_BIN || "corvo";
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+  if (forceReplay) args.push("--force-replay");
   const child = spawn(program, ["dev", "--virtual-clock", "-o", "json", ...args], {
     env: serverEnvironment(),
     stdio: ["ignore", "pipe", "pipe"],

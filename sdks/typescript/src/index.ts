@@ -5,8 +5,18 @@ import "./admin.js";
 
 export * from "./client/common-exports.js";
 export { type ConnectOptions, connect } from "./client/node.js";
-export { agent, type CompleteOptions, type Ending, Outcome, outcome } from "./jobs/outcome.js";
-export * from "./steps/step-api.js";
+export {
+  type AgentOutcomes,
+  agent,
+  type CompleteOptions,
+  type Ending,
+  Outcome,
+  type Outcomes,
+  outcome,
+} from "./jobs/outcome.js";
+export type { OutputCalls } from "./jobs/output-calls.js";
+export type * from "./steps/step-api.js";
+export { Interrupted, StepFailed } from "./steps/step-errors.js";
 export type { TlsOptions } from "./transport/sockets.js";
 export type { QueuePattern } from "./worker/handlers.js";
 export type { Handler, JobContext, OnError } from "./worker/job-context.js";

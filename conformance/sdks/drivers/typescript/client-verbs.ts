@@ -7,6 +7,7 @@ import {
   type FetchedJob,
   type FollowUp,
   followUp,
+  type JobContext,
 } from "@corvo/sdk";
 
 // biome-ignore lint/suspicious/noExplicitAny: arguments are JSON
@@ -59,8 +60,8 @@ export function described(thrown: unknown): object {
 }
 
 /** Getters parse JSON when they are read, so JSON.stringify would leave them out. */
-export function delivery(job: FetchedJob) {
-  const { payload, checkpoint, tags, enqueuedAt, dueAt } = job;
+export function delivery(job: FetchedJob | JobContext) {
+  const { payload, lastCheckpoint: checkpoint, tags, enqueuedAt, dueAt } = job;
   return { ...job, payload, checkpoint, tags, enqueuedAt, dueAt };
 }
 

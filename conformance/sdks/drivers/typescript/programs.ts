@@ -1,21 +1,18 @@
 // Executes the programs of DRIVER.md with the SDK's durable steps.
 import { randomUUID } from "node:crypto";
 import { setTimeout } from "node:timers/promises";
-import {
-  type Child,
-  JobCancelled,
-  type JobContext,
-  Outcome,
-  type StandardSchema,
-  StepFailed,
-  type StepRun,
-  type UndoRun,
-} from "@corvo/sdk";
-import { type Args, optionsOf } from "./client-verbs.js";
+import { type Child, type JobContext, type StandardSchema, StepFailed, type StepRun } from "@corvo/sdk";
+import { type Args, newJob, optionsOf } from "./client-verbs.js";
 
 interface Environment {
   job: JobContext;
+  /** The handler's own `job`. */
+  outer: JobContext;
   step?: StepRun;
+  /** The item of the enclosing `map`. */
+  item?: unknown;
+  /** The list that `push` appends to. */
+  list: unknown[];
   children: Map<string, Child>;
   /** Numbers the steps of one run of the handler that have `suffix: counter`. */
   counter: { next: number };
@@ -26,7 +23,7 @@ interface Environment {
   ended(outcome: Args): unknown;
 }
 
-const edgeValues: Record<string, unknown> = {
+export const edgeValues: Record<string, unknown> = {
   nan: Number.NaN,
   infinity: Number.POSITIVE_INFINITY,
   opaque: new Set([1]),
@@ -45,97 +42,70 @@ const integer: StandardSchema = {
 /** How often `failFirst` has been reached, by the key of its step. */
 const arrivals = new Map<string | undefined, number>();
 
-const branches = (programs: Args[][], env: Environment) => programs.map((program) => execute(program, env));
-
-function undoOf(name: string, { undo, label }: Args, env: Environment) {
-  if (!undo) return undefined;
-  return (step: UndoRun & { childId?: string; payload?: unknown }) => {
-    const { key, originalKey, completed, result = null, childId, payload } = step;
-    env.report({ event: "undid", step: name, label, key, originalKey, completed, result, childId, payload });
-    return execute(undo, { ...env, step });
-  };
-}
-
-function childOptions(name: string, args: Args, env: Environment) {
-  const { options, detached, payloadMayVary, uncancellable } = args;
-  return { ...optionsOf(options), detached, payloadMayVary, uncancellable, undo: undoOf(name, args, env) };
-}
+const childOptions = ({ options, detached }: Args) => ({ ...optionsOf(options), detached });
 
 const instructions: Record<string, (args: Args, env: Environment) => unknown> = {
-  step(
-    {
-      step: prefix,
-      suffix,
-      label,
-      program,
-      reserveUsd,
-      attempts: maxAttempts,
-      timeoutMs,
-      uncancellable,
-      returns,
-      undo,
-    },
-    env,
-  ) {
+  step({ step: prefix, suffix, label, program, attempts, returns, undo, ...args }, env) {
     const name = suffix ? `${prefix}-${suffix === "counter" ? env.counter.next++ : randomUUID()}` : prefix;
     const run = (step: StepRun) => {
-      env.report({ event: "ran", step: name, key: step.key, label });
+      env.report({ event: "ran", step: name, key: step.key, attempt: step.attempt, label });
       return execute(program, { ...env, step });
     };
+    const { reserveUsd, timeoutMs, irreversible } = args;
     return env.job.step(name, run, {
       reserveUsd,
-      maxAttempts,
       timeoutMs,
-      uncancellable,
-      undo: undoOf(name, { undo, label }, env),
+      irreversible,
+      maxAttempts: attempts,
+      undo: undo && newJob(undo),
       ...(returns && { schema: integer }),
     });
   },
   sleep: ({ sleep, ms, until }, { job }) => (until ? job.sleepUntil(sleep, new Date(until)) : job.sleep(sleep, ms)),
   sleepUntilStored: async ({ sleepUntilStored: name, time }, { job }) =>
-    job.sleepUntil(name, await job.step(`${name}/time`, () => new Date(time))),
-  async waitFor({ waitFor, orElse, returns, ...options }, { job }) {
-    const value = await job.waitFor(waitFor, { ...options, schema: returns && integer });
-    return value === undefined ? orElse : value;
-  },
+    job.sleepUntil(name, await job.step(`${name}-time`, () => new Date(time))),
+  waitFor: ({ waitFor, returns, ...options }, { job }) =>
+    job.waitFor(waitFor, { ...options, schema: returns && integer }),
   edge: ({ edge }) => edgeValues[edge],
   approval: ({ approval, question, ...options }, { job }) => job.approval(approval, question, options),
   async start({ start, queue, payload, ...args }, env) {
-    const child = await env.job.start(start, queue, payload, childOptions(start, args, env));
+    const child = await env.job.start(start, queue, payload, childOptions(args));
     env.children.set(start, child);
     return child.id;
   },
   result: ({ result }, { children }) => children.get(result)!.result(),
-  call: ({ call, queue, payload, ...args }, env) => env.job.call(call, queue, payload, childOptions(call, args, env)),
-  async callAll({ callAll, queue, payloads, shuffle, ...args }, env) {
-    const ranks = (payloads as unknown[]).map((_, i) => (shuffle ? Math.random() : i));
-    const order = [...ranks.keys()].sort((a, b) => ranks[a] - ranks[b]);
-    const shuffled = order.map((i) => payloads[i]);
-    const results = await env.job.callAll(callAll, queue, shuffled, childOptions(callAll, args, env));
-    return ranks.map((_, i) => results[order.indexOf(i)]);
-  },
+  call: ({ call, queue, payload, ...args }, env) => env.job.call(call, queue, payload, childOptions(args)),
+  callAll: ({ callAll, queue, payloads, ...args }, { job }) =>
+    job.callAll(callAll, queue, payloads, childOptions(args)),
   first: ({ first, children, ...options }, env) =>
     env.job.first(first, { ...options, children: children?.map((name: string) => env.children.get(name)) }),
-  patched: async ({ patched, program }, env) => (await env.job.patched(patched)) && execute(program, env),
-  parallel: ({ parallel }, env) => Promise.all(branches(parallel, env)),
-  group: ({ group }, env) => Promise.all(branches(group, env)),
-  async settle({ settle }, env) {
-    const running = branches(settle, env);
-    for (const result of await Promise.allSettled(running)) if (result.status === "rejected") throw result.reason;
-    return Promise.all(running);
+  async patched(args, env) {
+    if (await env.job.patched(args.patched)) return execute(args.program, env);
+    return args.else ? execute(args.else, env) : false;
   },
-  async race(args, env) {
-    const won = await Promise.race(branches(args.race, env).map(async (one, winner) => ({ winner, value: await one })));
-    const next = args.then?.[won.winner];
-    // biome-ignore lint/suspicious/noThenProperty: this is the protocol's name, and its value is never a function
-    return { ...won, then: next ? await execute(next, env) : null };
+  all({ all, branches }, env) {
+    const keys = Object.keys(branches).sort();
+    const bodies = keys.map((key) => [key, (job: JobContext) => execute(branches[key], { ...env, job })] as const);
+    return env.job.all(all, Object.fromEntries(bodies));
   },
+  map: ({ map, items, program, concurrency }, env) =>
+    env.job.map(map, items, (item, job) => execute(program, { ...env, job, item }), { concurrency }),
+  item: (_, { item }) => item,
+  switch: (args, env) => execute(args.switch[env.item as number], env),
+  push({ push }, { list }) {
+    list.push(push);
+    return [...list];
+  },
+  parallel: ({ parallel }, env) => Promise.all(parallel.map((program: Args[]) => execute(program, env))),
+  outer: ({ outer }, env) => execute(outer, { ...env, job: env.outer }),
+  background: ({ background }, env) => void execute(background, env).catch(() => {}),
   async try(args, env) {
     try {
       return await execute(args.try, env);
     } catch (thrown) {
-      if (!(thrown instanceof StepFailed || (args.cancellable && thrown instanceof JobCancelled))) throw thrown;
+      if (!(thrown instanceof StepFailed) || thrown.reason === args.except) throw thrown;
       const value = await execute(args.catch, env);
+      if (args.rethrow === "wrapped") throw new Error(`wrapped: ${thrown.message}`, { cause: thrown });
       if (args.rethrow) throw thrown;
       return { failed: thrown.step, value, ...(args.details && { reason: thrown.reason, key: thrown.key }) };
     } finally {
@@ -169,11 +139,7 @@ export async function execute(program: Args[] | undefined, env: Environment): Pr
   const values: unknown[] = [];
   for (const args of program ?? []) {
     const name = Object.keys(args).find((key) => key in instructions);
-    if (name === undefined) {
-      const result = env.ended("wait" in args ? await env.wait(args.wait) : args);
-      if (result instanceof Outcome) throw result;
-      return result;
-    }
+    if (name === undefined) return env.ended("wait" in args ? await env.wait(args.wait) : args);
     values.push((await instructions[name](args, env)) ?? null);
   }
   return values;

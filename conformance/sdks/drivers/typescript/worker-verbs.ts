@@ -1,8 +1,7 @@
 import { existsSync } from "node:fs";
 import { agent, captureConsole, defineJob, type JobContext, outcome, Worker, type WorkerEvent } from "@corvo/sdk";
-import { recorder, work } from "@corvo/sdk/testing";
 import { type Args, clientOf, clientVerbs, delivery, described, newJob, UnsupportedVerb } from "./client-verbs.js";
-import { execute } from "./programs.js";
+import { edgeValues, execute } from "./programs.js";
 
 interface Run {
   context: JobContext;
@@ -28,16 +27,20 @@ function runOf({ run }: Args): Run {
   return found;
 }
 
+/** A progress and a checkpoint are objects, so a value that JSON would lose goes into a field. */
+const givenValue = ({ value, edge }: Args) => (edge ? { value: edgeValues[edge] } : value);
+
 /** What a handler returns or throws for an outcome of DRIVER.md. */
 function ended(wanted: Args): unknown {
   const [kind] = Object.keys(wanted);
   const { result, reason, ...options } = typeof wanted[kind] === "object" ? (wanted[kind] ?? {}) : ({} as Args);
   if (kind === "return") return wanted.return;
+  if (kind === "returnEdge") return edgeValues[wanted.returnEdge];
   if (kind === "throw") throw new Error(wanted.throw);
   if (kind === "crash") throw wanted.crash;
   if (kind === "retry") return outcome.retry({ ...options, cause: options.cause && new Error(options.cause) });
   if (kind === "snooze") return outcome.snooze({ delayMs: options.delayMs, reason });
-  if (kind === "discard") throw outcome.discard(options);
+  if (kind === "discard") return outcome.discard(options);
   if (kind === "cancel") return outcome.cancel({ reason });
   if (kind === "release") return outcome.release();
   if (kind === "rateLimited") return outcome.rateLimited({ limit: options.limit, pauseMs: options.pauseMs });
@@ -53,19 +56,18 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
     (worker: string, echo = false, program?: Args[]) =>
     async (payload: unknown, context: JobContext) => {
       const { run, wanted } = newRun(context);
-      // The SDK takes a listener on the job's own signal for a slow branch, and would wait for it before a suspension.
-      const signal = AbortSignal.any([context.signal]);
+      const { signal } = context;
       signal.addEventListener("abort", () =>
         say({ event: "cancelled", worker, run, reason: (signal.reason as { reason?: string }).reason }),
       );
-      say({ event: "started", worker, run, job: delivery(context.job) });
+      say({ event: "started", worker, run, job: delivery(context) });
       if (program) return runProgram(worker, context, program);
       return echo && (payload as Args | null)?.wait !== true ? payload : ended(await wanted);
     };
   /** Asks the runner for the program of each run. */
   const asking = (worker: string) => async (_: unknown, context: JobContext) => {
     const { run, wanted } = newRun(context);
-    say({ event: "started", worker, run, job: delivery(context.job) });
+    say({ event: "started", worker, run, job: delivery(context) });
     try {
       return await runProgram(run, context, (await wanted).return);
     } finally {
@@ -79,24 +81,18 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
       report({ event: "waiting", label, run: waiting.run });
       return waiting.wanted;
     };
-    return execute(program, { job: context, children: new Map(), counter: { next: 0 }, report, wait, ended });
+    return execute(program, {
+      job: context,
+      outer: context,
+      children: new Map(),
+      counter: { next: 0 },
+      list: [],
+      report,
+      wait,
+      ended,
+    });
   };
   return {
-    async workInHelper({ queue, payload, options, signals, children }) {
-      const outcomes = Object.entries<Args>(children).map(([name, { result, error }]) => [
-        name,
-        result ?? new Error(error),
-      ]);
-      const worker = new Worker(recorder()).handle(queue, asking("helper"));
-      const worked = await work(worker, queue, payload, {
-        ...options,
-        signals,
-        children: Object.fromEntries(outcomes),
-      });
-      const { outcome, result, error, output } = worked;
-      const stepErrors = Object.fromEntries(worked.steps.map((step) => [step.name, step.error]));
-      return { outcome, result, error: (error as Error | undefined)?.message, stepErrors, output };
-    },
     work({ worker: name, options, handlers, ...args }) {
       const onEvent = ({ type, ...more }: WorkerEvent): void =>
         say({ event: "told", worker: name, type, jobId: "job" in more ? more.job.id : undefined });
@@ -122,8 +118,8 @@ export function workerVerbs(say: (line: object) => void): Record<string, (args: 
     handle: ({ worker, queue, echo }) => void workers.get(worker)?.handle(queue, handler(worker, echo)),
     stop: ({ worker }) => workers.get(worker)?.stop(),
     finish: (args) => runOf(args).finish(args.outcome),
-    checkpoint: (args) => runOf(args).context.checkpoint(args.value),
-    progress: (args) => runOf(args).context.progress(args.value),
+    checkpoint: (args) => runOf(args).context.checkpoint(givenValue(args)),
+    progress: (args) => runOf(args).context.progress(givenValue(args)),
     charge: (args) => runOf(args).context.charge(args.limit, args.cost),
     usage: async (args) => ({ over: await runOf(args).context.usage(args.usage) }),
     commit: ({ run, ...commit }) =>

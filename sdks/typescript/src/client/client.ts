@@ -125,8 +125,7 @@ export class CorvoClient extends ClientBase {
   /**
    * Returns a held job to its queue with changes, and resets its attempts. Pass at least one of a new `payload` or
    * `checkpoint` (each at most 256 KiB as JSON), or a `note` (at most 4 KiB) that the handler reads from
-   * `job.revisionNote`. If you replace the payload or checkpoint of a job with recorded steps, you must also pass
-   * `fromStep`, `fromStart` or `keepSteps`, and the job asks its questions again.
+   * `job.revisionNote`. You cannot replace the payload of a workflow.
    */
   async revise(
     id: JobRef,
@@ -136,25 +135,11 @@ export class CorvoClient extends ClientBase {
       note?: string;
       /** The hold that you reviewed. The call rejects with `STALE_HOLD` if it has ended. Default: the job's first hold. */
       holdId?: string;
-      /** Runs this step again, and all steps that followed it. */
-      fromStep?: string;
-      /** Runs all steps again. */
-      fromStart?: boolean;
-      /** Keeps the recorded steps, although they were computed from the old payload or checkpoint. */
-      keepSteps?: boolean;
     } & ChangeOptions,
   ): Promise<void> {
-    const names = {
-      payload: true,
-      checkpoint: true,
-      note: true,
-      holdId: true,
-      fromStep: true,
-      fromStart: true,
-      keepSteps: true,
-    } as const;
+    const names = { payload: true, checkpoint: true, note: true, holdId: true } as const;
     checkOptions("a revision", revision, { ...changeOptionNames, ...names });
-    const { holdId, fromStep, fromStart = false, keepSteps = false } = revision;
+    const { holdId } = revision;
     const request = {
       jobId: jobRefText(id),
       revise: true,
@@ -162,9 +147,6 @@ export class CorvoClient extends ClientBase {
       checkpointJson: jsonText(revision.checkpoint, "checkpoint"),
       note: revision.note,
       holdId: holdId === undefined ? undefined : checkedText(notEmpty("holdId", holdId), "holdId"),
-      fromStep: fromStep === undefined ? undefined : checkedText(notEmpty("fromStep", fromStep), "fromStep"),
-      fromStart: checkedType("fromStart", fromStart, "boolean"),
-      keepSteps: checkedType("keepSteps", keepSteps, "boolean"),
     };
     await this.caller.change(revision, (call, requestId) => this.rpc.jobs.rejectJob({ ...request, requestId }, call));
   }

@@ -5,6 +5,7 @@ import { newRequestId } from "../core/calls.js";
 import { jsonText } from "../core/json.js";
 import { type Usage, usageReport } from "../jobs/agent.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
+import { resultFields } from "../jobs/outcome.js";
 import { checkedRequests, type JobToAdd } from "../jobs/requests.js";
 import type { LeaseOptions } from "./client-options.js";
 
@@ -53,7 +54,7 @@ export async function commitRequest(
     jobId: id,
     jobs: await checkedRequests(commit.jobs ?? []),
     checkpointJson: jsonText(commit.checkpoint, "checkpoint"),
-    resultJson: jsonText(commit.result, "result"),
+    ...resultFields(commit.result),
     keep: commit.keep ?? false,
     stepStatus: commit.exitChain ? "exit" : "",
     agentStatus: commit.agentStatus ?? "",

@@ -8,7 +8,14 @@ export type { Backoff } from "../core/retry.js";
 export type * from "../gen/everyday-types.gen.js";
 export type { JobRef } from "../gen/job-ref.js";
 export type { IterationOptions, Usage } from "../jobs/agent.js";
-export { FetchedJob, type HeartbeatResult, type WorkerFacts, type WorkerOrder } from "../jobs/fetched-job.js";
+export {
+  FetchedJob,
+  type HeartbeatResult,
+  type LeaseStatus,
+  type StopCause,
+  type WorkerFacts,
+  type WorkerOrder,
+} from "../jobs/fetched-job.js";
 export type { FlowOptions, LimitUseOptions, SequenceOptions } from "../jobs/flow.js";
 export {
   type CollectingJobDefinition,
@@ -21,7 +28,7 @@ export {
   type JobName,
 } from "../jobs/job.js";
 export type { AgentLimits, EnqueueOptions, FollowUpOptions } from "../jobs/job-options.js";
-export type { JobSteps, OutputEntry, StepInfo } from "../jobs/job-records.js";
+export type { FailureReason, JobSteps, OutputEntry, StepInfo, UndoInfo } from "../jobs/job-records.js";
 export type { LimitReport, LimitReportOptions } from "../jobs/limit-reports.js";
 export type { JobToAdd } from "../jobs/requests.js";
 export type { JobSchedule, ScheduleOptions } from "../jobs/schedule-options.js";

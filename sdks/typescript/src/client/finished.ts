@@ -206,8 +206,12 @@ function isTemporary(thrown: unknown): boolean {
   return retryable || outcomeUnknown;
 }
 
-/** Returns the result of a finished job, or throws if the job is dead or cancelled. */
-export function resultOf({ id, state, resultJson, errors, releaseReason }: JobInfo): unknown {
+/** Returns the result of a finished job, or throws if the job is dead or cancelled, or if its result could not be stored. */
+export function resultOf({ id, state, resultJson, resultError, errors, releaseReason }: JobInfo): unknown {
+  if (resultError) {
+    const message = `Job ${id} has completed, but its result could not be stored. ${resultError}`;
+    throw new CorvoError(message, { code: "data_loss", reason: "RESULT_NOT_STORED", job: id });
+  }
   if (state === "completed") return resultJson === "" ? undefined : parseExactly(resultJson, "result");
   const why = state === "cancelled" ? releaseReason : errors.at(-1)?.error;
   throw new CorvoError(why || `job ${id} is ${state}`, { code: "aborted", reason: "JOB_FAILED", job: id });

@@ -1,7 +1,7 @@
 // The client's calls for producers, and for applications that process jobs without a `Worker`.
 
 import { createContextValues } from "@connectrpc/connect";
-import type { EnqueueOutcome, EnqueueRequest } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { type EnqueueOutcome, type EnqueueRequest, FailureReasonSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import {
   type CallOptions,
   type ChangeOptions,
@@ -13,12 +13,20 @@ import type { Enqueued } from "../core/enqueued.js";
 import { CorvoError, emptyResponse, toCorvoError } from "../core/errors.js";
 import { jsonText, objectText } from "../core/json.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
-import { checkedDelayMs, checkedQueue } from "../gen/conversions.js";
+import { checkedDelayMs, checkedQueue, enumNumber } from "../gen/conversions.js";
 import type { Artifact } from "../gen/types.gen.js";
 import { type Usage, usageReport } from "../jobs/agent.js";
-import { FetchedJob, type HeartbeatResult, heartbeatResult, type WorkerFacts } from "../jobs/fetched-job.js";
+import {
+  FetchedJob,
+  type HeartbeatResult,
+  heartbeatResult,
+  type StopCause,
+  stopCauseOf,
+  type WorkerFacts,
+} from "../jobs/fetched-job.js";
 import type { FollowUp, JobDefinition } from "../jobs/job.js";
 import { type EnqueueOptions, enqueueOptionNames } from "../jobs/job-options.js";
+import type { FailureReason } from "../jobs/job-records.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
 import {
   callbackOf,
@@ -65,6 +73,8 @@ const failNames: OptionNames<NonNullable<Parameters<WorkCalls["fail"]>[2]>> = {
   backtrace: true,
   retryAfterMs: true,
   final: true,
+  reason: true,
+  failedSteps: true,
 };
 const releaseNames: OptionNames<ReleaseOptions> = {
   ...leaseNames,
@@ -74,7 +84,6 @@ const releaseNames: OptionNames<ReleaseOptions> = {
   reason: true,
   countAttempt: true,
   unstarted: true,
-  betweenSteps: true,
 };
 const heartbeatNames: OptionNames<Heartbeat> = { fence: true, leaseSeconds: true, progress: true, checkpoint: true };
 
@@ -283,7 +292,15 @@ export class WorkCalls extends Connection {
   async fail(
     id: string,
     error: string,
-    options: ReportOptions & { backtrace?: string; retryAfterMs?: number; final?: boolean } = {},
+    options: ReportOptions & {
+      backtrace?: string;
+      retryAfterMs?: number;
+      final?: boolean;
+      /** @internal Why a handler has given up, if it discarded the job or ended with the failure of a step. */
+      reason?: FailureReason;
+      /** @internal The steps whose failures ended the handler. */
+      failedSteps?: string[];
+    } = {},
   ): Promise<{ status: FailedStatus; attemptsRemaining: number }> {
     checkOptions("fail", options, failNames);
     const request = {
@@ -293,6 +310,8 @@ export class WorkCalls extends Connection {
       retryAfterMs:
         options.retryAfterMs === undefined ? undefined : BigInt(checkedDelayMs("retryAfterMs", options.retryAfterMs)),
       final: options.final ?? false,
+      reason: options.reason && enumNumber("reason", FailureReasonSchema, options.reason),
+      failedSteps: options.failedSteps,
       limits: encodeReports(options.limits),
       fence: BigInt(options.fence ?? 0),
       requestId: options.requestId ?? newRequestId(),
@@ -335,7 +354,6 @@ export class WorkCalls extends Connection {
       reason: options.reason ?? "",
       countAttempt: options.countAttempt ?? false,
       unstarted: options.unstarted ?? false,
-      betweenSteps: options.betweenSteps ?? false,
       limits: encodeReports(options.limits),
       checkpointJson: jsonText(options.checkpoint, "checkpoint"),
       fence: BigInt(options.fence ?? 0),
@@ -345,8 +363,8 @@ export class WorkCalls extends Connection {
   }
 
   /**
-   * Renews the leases of jobs, given by their IDs. Stop working on a job whose status is `cancel`, because you no
-   * longer hold its lease. Pass `worker` to appear in the list of workers.
+   * Renews the leases of jobs, given by their IDs. Stop working on a job whose status is `cancel`, and report
+   * how it has ended, which frees its limits. Pass `worker` to appear in the list of workers.
    */
   async heartbeat(
     jobs: ReadonlyMap<string, Heartbeat>,
@@ -393,19 +411,23 @@ export class WorkCalls extends Connection {
     id: string,
     usage: Usage,
     options: CallOptions & Pick<Heartbeat, "fence" | "leaseSeconds"> = {},
-  ): Promise<{ over: boolean; status: "ok" | "cancel" }> {
+  ): Promise<{ over: boolean; status: "ok" | "cancel"; stop?: StopCause }> {
     checkOptions("reportUsage", options, { ...callOptionNames, fence: true, leaseSeconds: true });
     const leaseDuration = Math.ceil(options.leaseSeconds ?? 0);
     const jobs = { [id]: { usage: usageReport(usage), fence: BigInt(options.fence ?? 0), leaseDuration } };
     const job = (await this.repeat(options, (o) => this.rpc.worker.heartbeat({ jobs }, o))).jobs[id];
     // If a budget has just stopped the job, the server still says `ok`, but does not renew the lease.
     const isStopped = job.budgetExceeded && !job.leaseExpiresAt;
-    return { over: job.budgetExceeded, status: job.status === "ok" && !isStopped ? "ok" : "cancel" };
+    const status = job.status === "ok" && !isStopped ? "ok" : "cancel";
+    return { over: job.budgetExceeded, status, stop: stopCauseOf(job.stop) };
   }
 }
 
-/** The state of a job after a failed attempt. It is `held` instead of `dead` if its sequence has `holdOnFailure`. */
-export type FailedStatus = "retrying" | "dead" | "held";
+/**
+ * The state of a job after a failed attempt. It is `held` instead of `dead` if its sequence has `holdOnFailure`. Only a
+ * workflow can be `parked` or `rolling_back`.
+ */
+export type FailedStatus = "retrying" | "dead" | "held" | "cancelled" | "parked" | "rolling_back";
 
 /** The options of `client.release`. */
 export interface ReleaseOptions extends LeaseOptions, LimitReportOptions {
@@ -421,8 +443,6 @@ export interface ReleaseOptions extends LeaseOptions, LimitReportOptions {
   countAttempt?: boolean;
   /** @internal True says that the job was fetched ahead and never started, so its count of `releases` does not rise. Default false. */
   unstarted?: boolean;
-  /** @internal True says that no step's function was cut short, so none has to fail or run again. Default false. */
-  betweenSteps?: boolean;
 }
 
 /** The heartbeat of one job, which can also save its progress and a checkpoint. */

@@ -11,7 +11,7 @@ export interface ErrorFacts {
   /**
    * A stable identifier that your code can test, such as `NOT_FOUND` or `STALE_FENCE`. Most reasons come from the
    * server. The SDK adds `UNAVAILABLE` (no response), `TIMEOUT`, `CANCELLED` (your signal was aborted or the client was
-   * closed), `LEASE_LOST`, `SHUTDOWN`, `SUSPENDED`, `INTERRUPTED` and `JOB_FAILED`.
+   * closed), `LEASE_LOST`, `SHUTDOWN`, `SUSPENDED`, `INTERRUPTED`, `JOB_FAILED` and `RESULT_NOT_STORED`.
    */
   reason: string;
   /** The invalid field as the request names it, such as `jobs[3].queue`. */
@@ -23,7 +23,7 @@ export interface ErrorFacts {
    * requests.
    */
   enqueued?: readonly Enqueued[];
-  /** The ID of the job that `call` waited for, if the reason is `JOB_FAILED`. */
+  /** The ID of the job that `call` waited for, if the reason is `JOB_FAILED` or `RESULT_NOT_STORED`. */
   job?: string | undefined;
   /** True if the server rejected the last try, but an earlier try may have taken effect. */
   afterUnknown?: boolean;

@@ -1,13 +1,17 @@
 // What a worker receives from the server: the jobs that it has fetched, and the responses to its heartbeats.
 import { timestampDate } from "@bufbuild/protobuf/wkt";
-import type { FetchBatchJob, HeartbeatResponse as WireHeartbeat } from "@corvo/gen/corvo/v1/worker_pb.js";
+import {
+  type FetchBatchJob,
+  StopCauseSchema,
+  type HeartbeatResponse as WireHeartbeat,
+} from "@corvo/gen/corvo/v1/worker_pb.js";
 import { parseExactly } from "../core/json.js";
-import { parseJson } from "../gen/conversions.js";
-import { decodeAgentPosition, decodeFlow, decodeJobBatch } from "../gen/converters.gen.js";
-import type { AgentPosition, Flow, JobBatch } from "../gen/types.gen.js";
+import { enumWord, parseJson } from "../gen/conversions.js";
+import { decodeAgentPosition, decodeFlow, decodeJobBatch, decodeUndoing } from "../gen/converters.gen.js";
+import type { AgentPosition, Flow, JobBatch, Undoing } from "../gen/types.gen.js";
 
 /**
- * A job that a worker has fetched. Its JSON is parsed on first use. Reading `payload` or `checkpoint` throws a
+ * A job that a worker has fetched. Its JSON is parsed on first use. Reading `payload` or `lastCheckpoint` throws a
  * `RangeError` if it contains an integer that JavaScript would round; use `payloadJson` or `checkpointJson` to get
  * every digit.
  */
@@ -22,8 +26,6 @@ export class FetchedJob<Payload = unknown> {
   readonly attemptsLeft: number;
   /** @internal Identifies the state of the job's steps. It is empty if the job has none. */
   readonly stepsCursor: string;
-  /** @internal Describes the text and data that earlier executions have written outside of steps. */
-  readonly outputPosition: string;
   readonly leaseSeconds: number;
   /** The fencing token, which increases with every delivery. Pass it to `ack`, `fail` and `heartbeat`. */
   readonly fence: number;
@@ -50,6 +52,8 @@ export class FetchedJob<Payload = unknown> {
   readonly uniqueKey: string;
   /** The batch that the job belongs to. A batch's callback gets that batch, with its `counts`. */
   readonly batch: JobBatch | undefined;
+  /** The step that this job reverses, with its `key` and `result`. It is undefined unless this is an undo job. */
+  readonly undoing: Undoing | undefined;
   readonly #dueMs: bigint;
   #payload: { value: Payload } | undefined;
   #checkpoint: { value: unknown } | undefined;
@@ -62,7 +66,6 @@ export class FetchedJob<Payload = unknown> {
     this.maxAttempts = job.maxRetries;
     this.attemptsLeft = Math.max(0, job.maxRetries - job.attempt + job.attemptsBefore);
     this.stepsCursor = job.stepsCursor;
-    this.outputPosition = job.outputPosition;
     this.leaseSeconds = job.leaseDuration;
     this.fence = Number(job.fence);
     this.payloadJson = job.payloadJson;
@@ -77,6 +80,7 @@ export class FetchedJob<Payload = unknown> {
     this.idempotencyKey = job.idempotencyKey;
     this.uniqueKey = job.uniqueKey;
     this.batch = job.batch && decodeJobBatch(job.batch);
+    this.undoing = job.undoing && decodeUndoing(job.undoing);
     this.#dueMs = job.dueMs;
   }
 
@@ -102,7 +106,7 @@ export class FetchedJob<Payload = unknown> {
     return (this.#payload ??= { value: parseExactly(this.payloadJson || "{}", "payload") as Payload }).value;
   }
   /** The latest checkpoint from an earlier attempt or iteration, or undefined if there is none. */
-  get checkpoint(): unknown {
+  get lastCheckpoint(): unknown {
     return (this.#checkpoint ??= {
       value: this.checkpointJson ? parseExactly(this.checkpointJson, "checkpoint") : undefined,
     }).value;
@@ -138,13 +142,26 @@ export interface WorkerFacts {
   leaving?: boolean;
 }
 
+/** Why the server asks a handler to stop. */
+export type StopCause = "time_limit" | "cancelled" | "retried" | "held" | "deleted";
+
+/** What a heartbeat's response says about one job. */
+export interface LeaseStatus {
+  /** `cancel` means that the worker should stop working on the job. */
+  status: "ok" | "cancel";
+  /** Set with `cancel` if the worker still has the lease, which then ends when it reports an outcome. */
+  stop?: StopCause;
+  /** By the server's clock. */
+  leaseExpiresAt: Date | undefined;
+  stepsCursor?: string;
+}
+
+export const stopCauseOf = (stop: number) => (stop ? (enumWord(StopCauseSchema, stop) as StopCause) : undefined);
+
 /** The server's response to a heartbeat. */
 export interface HeartbeatResult {
-  /**
-   * The status of each job, by ID. `cancel` means that the worker no longer has the job. `leaseExpiresAt` is by the
-   * server's clock.
-   */
-  jobs: Map<string, { status: "ok" | "cancel"; leaseExpiresAt: Date | undefined; stepsCursor?: string }>;
+  /** The status of each job, by ID. */
+  jobs: Map<string, LeaseStatus>;
   order: WorkerOrder;
 }
 
@@ -152,7 +169,10 @@ export function heartbeatResult({ jobs, order }: WireHeartbeat): HeartbeatResult
   const said = Object.entries(jobs).map(([id, job]) => {
     const status: "ok" | "cancel" = job.status === "ok" ? "ok" : "cancel";
     const leaseExpiresAt = job.leaseExpiresAt && timestampDate(job.leaseExpiresAt);
-    return [id, { status, leaseExpiresAt, stepsCursor: job.stepsCursor || undefined }] as const;
+    return [
+      id,
+      { status, stop: stopCauseOf(job.stop), leaseExpiresAt, stepsCursor: job.stepsCursor || undefined },
+    ] as const;
   });
   return { jobs: new Map(said), order: order as WorkerOrder };
 }

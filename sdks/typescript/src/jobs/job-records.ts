@@ -6,25 +6,43 @@ import {
   StepKindSchema,
   type StepRecord,
   StepStateSchema,
-  WaitTriggerSchema,
+  UndoStateSchema,
   type UnreadSignal as WireSignal,
 } from "@corvo/gen/corvo/v1/step_pb.js";
+import { FailureReasonSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { LogLevel } from "../core/job-output.js";
 import { enumWord, parseJson } from "../gen/conversions.js";
 import { type Usage, usageOf } from "./agent.js";
+
+/**
+ * Why a step has failed: its code gave up (`discarded`), a person said no (`rejected`), a wait reached its deadline
+ * (`timed_out`), a child was `cancelled` or deleted, or it ran out of attempts (`exhausted`).
+ */
+export type FailureReason = "discarded" | "rejected" | "timed_out" | "cancelled" | "exhausted";
+
+/** The job that reverses a step. */
+export interface UndoInfo {
+  /** The full name of the step, in the job that ran it. */
+  step: string;
+  queue: string;
+  state: "recorded" | "started" | "completed" | "failed" | "skipped";
+  /** The ID of the undo job, or an empty string until it has been enqueued. */
+  jobId: string;
+}
 
 /** The fields of a step that need no conversion. */
 type PlainFields = Omit<StepRecord, `$${string}` | "resultJson" | keyof ConvertedFields>;
 
 interface ConvertedFields {
-  /** Whether the step runs a function, waits, calls a child job or asks a question, or marks the start of a rollback. */
-  kind: "run" | "wait" | "call" | "question" | "rollback";
-  /** A wait that has timed out and a question that was rejected are `completed` too. */
+  /** What the step does. `run` is a function, and `question` is an approval. */
+  kind: "run" | "wait" | "call" | "question" | "sleep" | "start" | "group" | "patch";
   state: "open" | "completed" | "failed" | "cancelled";
   /** The function's return value, the signal's value or the child's result. */
   result: unknown;
-  /** What completed a wait. */
-  trigger: "signal" | "step" | "answer" | "timeout" | undefined;
+  /** Why the step has failed, or undefined if it has not. */
+  reason: FailureReason | undefined;
+  /** The step's own undo, or the undos that its completed child has handed over. */
+  undos: UndoInfo[];
   startedAt: Date | undefined;
   finishedAt: Date | undefined;
   /** When a wait times out. */
@@ -86,7 +104,13 @@ function decodeStep({ $typeName, $unknown, resultJson, ...record }: StepRecord):
     kind: enumWord(StepKindSchema, record.kind) as StepInfo["kind"],
     state: enumWord(StepStateSchema, record.state) as StepInfo["state"],
     result: parseJson(resultJson),
-    trigger: record.trigger ? (enumWord(WaitTriggerSchema, record.trigger) as StepInfo["trigger"]) : undefined,
+    reason: record.reason ? (enumWord(FailureReasonSchema, record.reason) as FailureReason) : undefined,
+    undos: record.undos.map(({ step, queue, state, jobId }) => ({
+      step,
+      queue,
+      state: enumWord(UndoStateSchema, state) as UndoInfo["state"],
+      jobId,
+    })),
     startedAt: dateOf(record.startedAt),
     finishedAt: dateOf(record.finishedAt),
     deadline: dateOf(record.deadline),

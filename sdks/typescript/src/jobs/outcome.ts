@@ -1,4 +1,4 @@
-// Outcomes, which a handler returns or throws to choose what happens to its job.
+// Outcomes, with which a handler chooses what happens to its job, and the reports that they become.
 
 import { recognizeInAllCopies } from "../core/copies.js";
 import { jsonText } from "../core/json.js";
@@ -7,6 +7,7 @@ import { remainingMs } from "../gen/conversions.js";
 import type { Artifact } from "../gen/types.gen.js";
 import { type AckFields, type IterationOptions, usageReport } from "./agent.js";
 import type { FetchedJob } from "./fetched-job.js";
+import type { FailureReason } from "./job-records.js";
 import { checkedPauseMs, unusedLimitError } from "./limit-reports.js";
 
 /** The data of an `Outcome`, distinguished by `kind`. */
@@ -29,9 +30,7 @@ export interface CompleteOptions extends IterationOptions {
   exitChain?: boolean;
 }
 
-/**
- * Tells the worker what to do with a job. Create it with `outcome` or `agent`, and return or throw it from a handler.
- */
+/** What the functions of `outcome` and `agent` throw. If you catch it, throw it again, or the worker never sees it. */
 export class Outcome extends Error {
   static {
     recognizeInAllCopies(Outcome, "Outcome");
@@ -60,81 +59,96 @@ const outcomeOptionNames: Record<Ending["kind"], Record<string, true>> = {
 };
 
 /** Middleware that turns every error into a retry or a discard must not override an outcome that the handler has thrown. */
-function unlessDecided(ending: Ending & { cause?: unknown }): Outcome {
-  return ending.cause instanceof Outcome ? ending.cause : new Outcome(ending);
+function unlessDecided(ending: Ending & { cause?: unknown }): never {
+  throw ending.cause instanceof Outcome ? ending.cause : new Outcome(ending);
+}
+
+function end(ending: Ending): never {
+  throw new Outcome(ending);
 }
 
 /** Without a pause, a rate-limited job would call its API in a tight loop. */
 const briefPauseMs = 1000;
 
-/** The outcomes that a handler can return or throw, such as `return outcome.snooze({ delayMs: 60_000 })`. */
-export const outcome = {
+/** The type of `outcome`. */
+export interface Outcomes {
   /** Completes the job with `result`, like a plain return value. Use it to attach artifacts or to leave a chain. */
-  complete: (result?: unknown, options: CompleteOptions = {}): Outcome =>
-    new Outcome({ kind: "done", result, ...options }),
+  complete(result?: unknown, options?: CompleteOptions): never;
   /**
    * Fails the attempt with `cause` as its error, and retries after `afterMs` (up to 366 days) instead of the job's
    * backoff. If this was the last attempt, the job is dead. A negative delay counts as 0.
    */
-  retry: (options: { afterMs?: number; cause?: unknown } = {}): Outcome =>
-    unlessDecided({
-      kind: "retry",
-      ...options,
-      afterMs: options.afterMs && remainingMs("afterMs", options.afterMs),
-    }),
+  retry(options?: { afterMs?: number; cause?: unknown }): never;
   /**
    * Runs the job again after `delayMs` (up to 366 days) without using up an attempt. `job.releases` counts the snoozes.
    * A negative delay counts as 0.
    */
-  snooze: (options: { delayMs: number; reason?: string; checkpoint?: unknown }): Outcome =>
-    new Outcome({ kind: "snooze", ...options, delayMs: remainingMs("delayMs", options.delayMs) }),
-  /** Makes the job dead at once, even if it has attempts left. Use it for errors that a retry cannot fix. */
-  discard: (options: { cause?: unknown } = {}): Outcome => unlessDecided({ kind: "discard", ...options }),
+  snooze(options: { delayMs: number; reason?: string; checkpoint?: unknown }): never;
+  /** Makes the job dead at once, even if it has attempts left, and rolls a workflow back. Use it for errors that a retry cannot fix. */
+  discard(options?: { cause?: unknown }): never;
   /** Cancels the job because it is no longer needed. `reason` is stored with it. */
-  cancel: (options: { reason?: string } = {}): Outcome => new Outcome({ kind: "cancel", ...options }),
+  cancel(options?: { reason?: string }): never;
   /** Returns the job to the front of its queue without using up an attempt. */
-  release: (options: { checkpoint?: unknown } = {}): Outcome => new Outcome({ kind: "release", ...options }),
+  release(options?: { checkpoint?: unknown }): never;
   /**
    * Use it when an API responds with status 429. It pauses the job's key of `limit` for `pauseMs` (up to a day), for
    * all workers. The job is released without using up an attempt, and runs first when the pause expires. The limit gets
    * the job's cost back, except for what the handler has charged. If the job does not use `limit`, the attempt fails.
    * A pause of 0 or less, as from `Retry-After: 0`, lasts one second.
    */
-  rateLimited: (options: { limit: string; pauseMs: number; checkpoint?: unknown }): Outcome =>
-    new Outcome({
-      kind: "rateLimited",
-      ...options,
-      pauseMs: checkedPauseMs("pauseMs", options.pauseMs <= 0 ? briefPauseMs : options.pauseMs),
-    }),
-} as const;
+  rateLimited(options: { limit: string; pauseMs: number; checkpoint?: unknown }): never;
+}
 
-/** The outcomes that finish one iteration of an agent job. Return or throw them from a handler. */
-export const agent = {
+/** Ends a handler in another way than with a result or an error. Each function throws an `Outcome`, and never returns. */
+export const outcome: Outcomes = {
+  complete: (result, options) => end({ kind: "done", result, ...options }),
+  retry: (options = {}) =>
+    unlessDecided({ kind: "retry", ...options, afterMs: options.afterMs && remainingMs("afterMs", options.afterMs) }),
+  snooze: (options) => end({ kind: "snooze", ...options, delayMs: remainingMs("delayMs", options.delayMs) }),
+  discard: (options) => unlessDecided({ kind: "discard", ...options }),
+  cancel: (options) => end({ kind: "cancel", ...options }),
+  release: (options) => end({ kind: "release", ...options }),
+  rateLimited(options) {
+    const pauseMs = checkedPauseMs("pauseMs", options.pauseMs <= 0 ? briefPauseMs : options.pauseMs);
+    return end({ kind: "rateLimited", ...options, pauseMs });
+  },
+};
+
+/** The type of `agent`. */
+export interface AgentOutcomes {
   /**
    * Puts the job at the back of its queue for another iteration, unless a limit or an approval policy holds it. This
    * works for any job. The next iteration starts without steps and keeps the unread signals, so use it for endless loops.
    */
-  continue: (options: IterationOptions & { result?: unknown } = {}): Outcome =>
-    new Outcome({ kind: "continue", ...options }),
+  continue(options?: IterationOptions & { result?: unknown }): never;
   /** Holds the job until a person approves, rejects or revises it. That person sees `reason`. */
-  hold: (reason: string, options: IterationOptions & { result?: unknown } = {}): Outcome =>
-    new Outcome({ kind: "hold", reason, ...options }),
+  hold(reason: string, options?: IterationOptions & { result?: unknown }): never;
   /** Completes the job with `result`. Unlike a plain return value, it can also report usage and artifacts. */
+  done(result?: unknown, options?: CompleteOptions): never;
+}
+
+/** Finishes one iteration of an agent job. Each function throws an `Outcome`, and never returns. */
+export const agent: AgentOutcomes = {
+  continue: (options) => end({ kind: "continue", ...options }),
+  hold: (reason, options) => end({ kind: "hold", reason, ...options }),
   done: outcome.complete,
-} as const;
+};
 
 /**
  * What to report to the server about an attempt. `by` is the handler's outcome, or undefined if it simply returned or
- * threw.
+ * threw. A job that is `suspended` or `parked` needs no report, because its steps have told the server.
  */
 export type Verdict =
   | { readonly call: "ack"; readonly by?: Ending; readonly fields: AckFields }
   | { readonly call: "fail"; readonly by?: Ending; readonly thrown: unknown; readonly how: FailOptions }
   | { readonly call: "release"; readonly by?: Ending; readonly how: ReleaseOptions }
-  | { readonly call: "suspend"; readonly by?: undefined; readonly steps: string[]; readonly count: number };
-interface FailOptions {
+  | { readonly call: "suspended"; readonly by?: undefined }
+  | { readonly call: "parked"; readonly by?: undefined; readonly thrown: unknown };
+export interface FailOptions {
   retryAfterMs?: number;
   final?: boolean;
+  reason?: FailureReason;
+  failedSteps?: string[];
 }
 interface ReleaseOptions {
   delayMs?: number;
@@ -143,15 +157,22 @@ interface ReleaseOptions {
   checkpoint?: unknown;
 }
 
-/** Converts a handler's return value into a report. The status `done` is sent only for agent jobs. */
-export function verdictOn(returned: unknown, job: FetchedJob): Verdict {
-  if (!(returned instanceof Outcome)) return acknowledgement(() => ({ resultJson: storedJson(returned, "result") }));
-  const { ending: by } = returned;
+export function verdictOnResult(result: unknown): Verdict {
+  return acknowledgement(() => resultFields(result));
+}
+
+/** Converts an outcome into a report. The status `done` is sent only for agent jobs. */
+export function verdictOnOutcome({ ending: by }: Outcome, job: FetchedJob): Verdict {
   switch (by.kind) {
     case "retry":
       return { call: "fail", by, thrown: by.cause ?? "the handler requested a retry", how: retryAfter(by) };
     case "discard":
-      return { call: "fail", by, thrown: by.cause ?? "the handler discarded the job", how: { final: true } };
+      return {
+        call: "fail",
+        by,
+        thrown: by.cause ?? "the handler discarded the job",
+        how: { final: true, reason: "discarded" },
+      };
     case "snooze": {
       const { delayMs, reason, checkpoint } = by;
       return { call: "release", by, how: { delayMs, reason, checkpoint } };
@@ -166,7 +187,7 @@ export function verdictOn(returned: unknown, job: FetchedJob): Verdict {
     }
     default: {
       const fields = () => ({
-        resultJson: storedJson(by.result, "result"),
+        ...resultFields(by.result),
         checkpointJson: storedJson(by.checkpoint, "checkpoint"),
         agentStatus: by.kind === "done" && !job.agent ? "" : by.kind,
         holdReason: by.kind === "hold" ? String(by.reason) : "",
@@ -181,13 +202,36 @@ export function verdictOn(returned: unknown, job: FetchedJob): Verdict {
   }
 }
 
-/** A result that cannot be stored ends the job. Another attempt would repeat the handler's work, and fail in the same way. */
+/** A report that cannot be built ends the job, because another attempt would fail in the same way. */
 function acknowledgement(fields: () => AckFields, by?: Ending): Verdict {
   try {
     return { call: "ack", by, fields: fields() };
   } catch (thrown) {
-    return { call: "fail", by: { kind: "discard", cause: thrown }, thrown, how: { final: true } };
+    return { call: "fail", thrown, how: { final: true } };
   }
+}
+
+/**
+ * Serializes a result, or says why it cannot be stored, which does not fail the job. Throws if the result is work that
+ * has not run.
+ */
+export function resultFields(result: unknown): Pick<AckFields, "resultJson" | "resultError"> {
+  try {
+    return { resultJson: storedJson(result, "result") };
+  } catch (thrown) {
+    const work = unfinishedWork(result);
+    if (work) throw new TypeError(`The result is ${work}, so its work has not finished. Run it and await it first.`);
+    const message = thrown instanceof Error ? thrown.message : "The result cannot be serialized as JSON.";
+    // This replaces lone surrogates, because one value that cannot be encoded would block all acknowledgements.
+    return { resultJson: "", resultError: new TextDecoder().decode(new TextEncoder().encode(message)) };
+  }
+}
+
+function unfinishedWork(result: unknown): string | undefined {
+  if (typeof result === "function") return "a function";
+  if (Array.isArray(result)) return result.some((item) => item instanceof Promise) ? "a list of promises" : undefined;
+  const tag = Object(result)[Symbol.toStringTag];
+  return tag === "Generator" || tag === "AsyncGenerator" ? "a generator" : undefined;
 }
 
 /** The server's limit for a result or a checkpoint. */

@@ -62,6 +62,7 @@ const hasJob: { [Type in WorkerEvent["type"]]: WorkerEventOf<Type> extends { job
   acked: true,
   failed: true,
   fail_refused: true,
+  asked_to_stop: true,
   lease_lost: true,
   ack_refused: true,
   stuck: true,

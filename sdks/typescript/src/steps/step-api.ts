@@ -1,57 +1,62 @@
-// The calls with which a handler uses durable steps and writes output, as applications see them.
+// The calls with which a handler uses durable steps, as applications see them.
 
-import { recognizeInAllCopies } from "../core/copies.js";
 import type { JobId } from "../core/enqueued.js";
-import { CorvoError } from "../core/errors.js";
-import type { LogLevel } from "../core/job-output.js";
 import type { Usage } from "../jobs/agent.js";
 import type { JobDefinition } from "../jobs/job.js";
 import type { EnqueueOptions } from "../jobs/job-options.js";
+import type { OutputCalls } from "../jobs/output-calls.js";
 import type { StandardSchema } from "../jobs/schema.js";
 
 /**
- * The durable steps of a job. Each step has a name of up to 255 bytes that is unique within the job. After a wait or a
- * failure, the handler runs again from the top, and every finished step returns its stored result.
+ * The durable steps of a job. After a wait or a crash, the handler runs again from the top, and every finished call
+ * returns its stored result. Each call needs a name that is unique in its branch, and that has at most 255 bytes
+ * together with the names of its groups.
  *
- * When a job has to wait, it is suspended and frees its worker. The call then rejects with `Interrupted`, so that your
- * `finally` blocks run. When the job is cancelled, a call rejects with `JobCancelled`. Give a step an `undo` to reverse
- * it if the job fails or is cancelled.
+ * Await each call before you make the next one, and use `all` or `map` to run calls concurrently. Overlapping calls, a
+ * repeated name or an invalid option park the job.
  *
- * Every run gets the results in the same order, so `Promise.all` and `Promise.race` are safe to use with steps. A failure
- * arrives only after the functions of all parallel steps have finished. Misuse, such as a duplicate name or an invalid option, makes the job dead.
+ * A call that has failed for good rejects with `StepFailed`. When the job leaves this worker, for example to wait, its
+ * calls reject with `Interrupted`, so that your `finally` blocks run.
  */
 export interface StepCalls {
   /** Runs a step whose result is parsed by a schema, which can restore types such as `Date`. */
-  step<T>(name: string, run: (step: StepRun) => unknown, options: StepOptions<NoInfer<T>> & ParsedBy<T>): Promise<T>;
+  step<T, UndoPayload = unknown>(
+    name: string,
+    run: (step: StepRun) => unknown,
+    options: StepOptions<UndoPayload> & ParsedBy<T>,
+  ): Promise<T>;
   /**
    * Runs a function and stores its result (up to 256 KiB as JSON), or returns the result that is already stored. The
-   * function runs again if the worker crashes before the result is stored, so use `step.key` to make it idempotent.
-   * A result that JSON would lose, such as `NaN`, a `Set` or a `Response`, or that is too large, fails the step for good.
+   * function runs again if it throws or its worker crashes, so pass `step.key` to other services. A result that JSON
+   * would lose, such as `NaN`, a `Set` or a `Response`, parks the job.
    *
-   * If the function throws, the attempt fails and is retried, and the call rejects with `Interrupted`. After the step's
-   * last attempt, or if the function throws `outcome.discard()`, the call rejects with `StepFailed`.
+   * The call rejects with `StepFailed` after the step's last attempt, or if the function calls `outcome.discard()`.
    */
-  step<T>(
+  step<T, UndoPayload = unknown>(
     name: string,
     run: (step: StepRun) => T,
-    options?: StepOptions<AfterJson<Awaited<NoInfer<T>>>>,
+    options?: StepOptions<UndoPayload>,
   ): Promise<AfterJson<Awaited<T>>>;
-  /** Waits for `ms` milliseconds (up to 366 days), counted from the first time that the job reached this step. A negative duration does not wait. */
+  /** Waits for `ms` milliseconds (up to 366 days), counted from the first time that the job reached this call. */
   sleep(name: string, ms: number): Promise<void>;
   /**
    * Waits until a time that is at most 366 days away. A time in the past does not wait. You can pass an ISO 8601 string
    * with a time zone, which is what a step gives you if its function returns a `Date`.
    */
   sleepUntil(name: string, time: Date | string): Promise<void>;
+  /** Waits for a signal, and returns `default` if none has arrived after `timeoutMs`. */
+  waitFor<T = unknown, Default = undefined>(
+    name: string,
+    options: WaitForOptions<T> & { default: Default },
+  ): Promise<T | Default>;
   /**
-   * Waits for a signal from `client.signal` and returns its value, or undefined after the timeout. It also receives a
-   * signal that was sent before the job reached this step. A signal that does not match `schema`, or that has an integer
-   * which JavaScript would round, is skipped with a line in the job's log, and the wait goes on.
+   * Waits for a signal from `client.signal` and returns its value, even if it was sent before the job reached this
+   * call. After `timeoutMs`, it rejects with a `StepFailed` whose reason is `timed_out`.
    */
-  waitFor<T = unknown>(name: string, options?: WaitForOptions<T>): Promise<T | undefined>;
+  waitFor<T = unknown>(name: string, options?: WaitForOptions<T>): Promise<T>;
   /**
-   * Asks a question (up to 4 KiB) and waits until a person approves or rejects it. The job continues in both cases. If a
-   * replay asks a different question under the same name, the attempt fails with `STEP_CHANGED`.
+   * Asks a question (up to 4 KiB) and waits until a person approves it. Otherwise it rejects with a `StepFailed` whose
+   * reason is `rejected` or `timed_out`.
    */
   approval(name: string, question: string, options?: WaitOptions): Promise<Approval>;
   /** Enqueues a child job without waiting for it to finish. */
@@ -59,118 +64,115 @@ export interface StepCalls {
     name: string,
     job: JobDefinition<Payload, Result, unknown> | string,
     payload: NoInfer<Payload>,
-    options?: NoInfer<ChildOptions<Result, Payload>>,
+    options?: ChildOptions,
   ): Promise<Child<Result>>;
   /** Enqueues a child job and returns its result. Rejects with `StepFailed` if the child is dead, cancelled or deleted. */
   call<Payload, Result = unknown>(
     name: string,
     job: JobDefinition<Payload, Result, unknown> | string,
     payload: NoInfer<Payload>,
-    options?: NoInfer<ChildOptions<Result, Payload>>,
+    options?: ChildOptions,
   ): Promise<Result>;
   /**
-   * Enqueues a child job for each payload, as the steps `name/0`, `name/1` and so on. When all have finished, it returns
-   * their results in order, or rejects with `StepFailed` for the first child in the list that failed. A replay finds
-   * each child by its payload, so the list may change its order, grow or shrink.
+   * Enqueues a child job for each payload, as the steps `name/0`, `name/1` and so on, and returns their results in
+   * order. It is like `map` over `call`, but the job wakes up only once, when all children have finished.
    */
   callAll<Payload, Result = unknown>(
     name: string,
     job: JobDefinition<Payload, Result, unknown> | string,
     payloads: readonly NoInfer<Payload>[],
-    options?: NoInfer<ChildOptions<Result, Payload>>,
+    options?: ChildOptions,
   ): Promise<Result[]>;
   /**
-   * Waits for the first of several children and signals. Unlike the losers of `Promise.race`, the other signals stay
-   * unread. Rejects with `StepFailed` if the first child to finish has failed.
+   * Waits for the first of several children and signals, or for the timeout. The other signals stay unread. Rejects
+   * with `StepFailed` if the first child to finish has failed.
    */
   first<Result = unknown>(name: string, options: FirstOptions<Result>): Promise<Winner<Result>>;
   /**
-   * Guards new code. It returns false for jobs that had passed this point before you added the call, and true otherwise.
-   * If you have also removed all steps that a job had recorded after this point, its attempt fails with `STEP_CHANGED`.
+   * Runs branches concurrently, and returns their results by key. Each branch must use the `job` that it is given. Once
+   * a branch has thrown, no further one begins, and the call rejects when those that have begun have ended.
+   *
+   * @example await job.all("prepare", { stock: (job) => job.step("reserve", reserve), money: (job) => job.step("charge", charge) });
    */
+  all<Branches extends Record<string, (job: this) => unknown>>(
+    name: string,
+    branches: Branches,
+  ): Promise<{ [Key in keyof Branches]: Awaited<ReturnType<Branches[Key]>> }>;
+  /**
+   * Runs a branch for each item, like `all`, and returns the results in order. The items must be JSON, and must be the
+   * same in every replay, so take them from the payload or from an earlier step.
+   */
+  map<Item, Result>(
+    name: string,
+    items: readonly Item[],
+    branch: (item: Item, job: this) => Result,
+    options?: MapOptions,
+  ): Promise<Awaited<Result>[]>;
+  /** Guards new code. It returns false for jobs that had passed this point before you added the call, and true otherwise. */
   patched(name: string): Promise<boolean>;
 }
 
-/** Writes to a job's output, which `client.output`, the dashboard and browsers can follow. Output never fails a job. */
-export interface OutputCalls {
-  /**
-   * Appends text, such as a model's tokens. A step's first call replaces what its earlier attempts have written, even if
-   * `text` is empty.
-   */
-  write(text: string): void;
-  /** Appends a value of up to 64 KiB as JSON. A value that cannot be stored is replaced by a warning in the job's log. */
-  data(value: unknown): void;
-  /** Appends a log line at the level `info`. Use `log.debug`, `log.warn` or `log.error` for the other levels. */
-  readonly log: LogFunction & Readonly<Record<LogLevel, LogFunction>>;
-}
-
-type LogFunction = (message: string, fields?: Record<string, unknown>) => void;
-
 /** The argument of a step's function. */
 export interface StepRun extends OutputCalls {
-  /**
-   * `<job ID>/<iteration>/<step name>`. Use it as an idempotency key. It is the same in every attempt, and changes only
-   * if `fromStep` or `fromStart` repeats the step after it has completed or may have been undone. It then has
-   * `<iteration>.<generation>`.
-   */
+  /** An idempotency key, which is the same in every attempt of this step. */
   readonly key: string;
+  /** The number of this attempt of the step, starting at 1. */
+  readonly attempt: number;
   /**
-   * Aborted when the function should stop. Pass it to `fetch` and other slow calls. It is aborted together with the job's
-   * `signal`, and with the reason `TIMEOUT` after the step's `timeoutMs`. A cancellation aborts it only with `force`.
+   * Aborted when the function should stop: together with the job's `signal`, or with the reason `TIMEOUT` after the
+   * step's `timeoutMs`. Pass it to `fetch` and other slow calls. A cancellation aborts it only with `force`.
    */
   readonly signal: AbortSignal;
   /** Reports tokens and cost, even if the function then fails. Several calls add up, under the last model that you name. */
   usage(usage: Usage): void;
 }
 
-/**
- * The argument of an undo. Its `key` is the undo's own idempotency key, and `originalKey` is that of the step to undo. If
- * `completed` is false, that step has failed or was interrupted, so its action may or may not have happened.
- */
-export type UndoRun<Result = unknown> = StepRun & { readonly originalKey: string } & (
-    | { readonly completed: true; readonly result: Result }
-    | { readonly completed: false; readonly result: undefined }
-  );
-
 /** The options of `job.step`. */
-export interface StepOptions<Result = unknown> {
+export interface StepOptions<UndoPayload = unknown> {
   /**
-   * Reverses the step's action if the job fails for good or is cancelled, even if this step is the one that has failed.
-   * Undos run after the handler has ended and its children have stopped, one at a time and latest first. Each is recorded
-   * as the step `NAME~undo`, has this step's `timeoutMs` and the job's attempts, and cannot call other steps. If one fails
-   * for good, the job is dead, and a retry continues with that undo.
+   * The job that reverses this step if the workflow gives up or is cancelled. It also runs if the step has failed or
+   * was interrupted, because the function may have acted. Its handler finds the step's key and result in `job.undoing`.
    */
-  undo?: (undo: UndoRun<Result>) => unknown;
+  undo?: Undo<UndoPayload>;
+  /**
+   * Marks a point of no return. Once the step has started, the workflow cannot be cancelled, and is parked instead of
+   * rolled back, unless this function discards. Default: false.
+   */
+  irreversible?: boolean;
+  /** How many attempts the function has in total, from 1 to 1,000. Default: the job's `maxAttempts`. */
+  maxAttempts?: number;
+  /**
+   * How long each attempt may run, in ms. Then `step.signal` is aborted, and the attempt fails unless the function
+   * returns within the worker's `stuckGraceMs`. Default: no limit.
+   */
+  timeoutMs?: number;
   /**
    * Reserves this many US dollars in the job's budgets before the function runs, so that parallel jobs cannot overrun
    * them. The cost that you report with `step.usage` then replaces the reservation. If the function reports
    * nothing, or tokens without a cost, the whole amount is charged, even if it throws. Default: 0.
    */
   reserveUsd?: number;
-  /** How many attempts the function has in total, from 1 to 1,000. Default: the job's `maxAttempts`. */
-  maxAttempts?: number;
-  /**
-   * How long each attempt of the function may run, in ms. Then `step.signal` is aborted. If the function throws, or has not
-   * returned after the worker's `stuckGraceMs`, that attempt fails with the reason `TIMED_OUT`. A result that arrives
-   * before then is stored. Default: no limit.
-   */
-  timeoutMs?: number;
-  /**
-   * Lets the function start and finish although the job has been asked to cancel. Set it for steps that undo work, such
-   * as a refund. A forced cancellation still stops the job. Default: false.
-   */
-  uncancellable?: boolean;
+}
+
+/** The job that reverses a step. It has the options of its definition, unless `options` replaces them. */
+export interface Undo<Payload = unknown> {
+  job: JobDefinition<Payload, unknown, unknown> | string;
+  payload: NoInfer<Payload>;
+  options?: Omit<ChildOptions, "detached">;
 }
 
 interface ParsedBy<T> {
-  /**
-   * Parses the stored value. If the value does not match, the attempt fails with `STEP_CHANGED`. A function's new result
-   * is checked before it is stored, and a mismatch counts as an error of the function.
-   */
+  /** Parses the result. A new result that does not match parks the job, and a stored one fails with `STEP_CHANGED`. */
   schema: StandardSchema<unknown, T>;
 }
 
-/** The options of every step that waits for something other than the clock. */
+/** The options of `job.map`. */
+export interface MapOptions {
+  /** How many branches may run at once. A job keeps the value with which it first reached the call. Default: all. */
+  concurrency?: number;
+}
+
+/** The options of every call that waits for something other than the clock. */
 export interface WaitOptions {
   /** How long to wait, in ms. The default and the maximum are 366 days. */
   timeoutMs?: number;
@@ -178,9 +180,9 @@ export interface WaitOptions {
 
 /** The options of `job.waitFor`. */
 export interface WaitForOptions<T = unknown> extends WaitOptions {
-  /** Parses the signal's value. A signal that does not match is skipped, and the wait goes on. */
+  /** Parses the signal's value. A signal that does not match is skipped with a line in the job's log. */
   schema?: StandardSchema<unknown, T>;
-  /** The name of the signal. Default: the name of the step. */
+  /** The name of the signal. Default: the name of the call, without its groups. */
   signal?: string;
 }
 
@@ -192,7 +194,7 @@ export interface FirstOptions<Result = unknown> extends WaitOptions {
   signals?: readonly string[];
 }
 
-/** The result of `job.first`. `name` is the name of the child's step, or of the signal. */
+/** The result of `job.first`. `name` is the child's `name`, or the name of the signal. */
 export type Winner<Result = unknown> =
   | { kind: "child"; name: string; value: Result }
   | { kind: "signal"; name: string; value: unknown }
@@ -200,40 +202,27 @@ export type Winner<Result = unknown> =
 
 /** The result of `job.approval`. */
 export interface Approval {
-  /** False if the person rejected the question, or if nobody answered in time. */
-  approved: boolean;
-  timedOut: boolean;
-  /** The user or API key that answered, or an empty string. */
+  /** The user or API key that approved, or an empty string. */
   actor: string;
   note: string;
 }
 
 /** The options of a child job. A child is always a new job, so it cannot be deduplicated or join a batch. */
-export interface ChildOptions<Result = unknown, Payload = unknown>
+export interface ChildOptions
   extends Omit<EnqueueOptions, "uniqueKey" | "idempotencyKey" | "dependsOn" | "batchId" | "parentId"> {
-  /**
-   * Reverses the child's work if this job fails for good or is cancelled, like the `undo` of a step. It runs once for each
-   * child, after that child has finished, unless the child has rolled back with its own undos. So if the child's step voids
-   * a charge and this undo refunds it, only one of them runs. You cannot combine it with `detached`.
-   */
-  undo?: (undo: UndoRun<Result> & { readonly childId: string; readonly payload: Payload }) => unknown;
-  /** Lets the child keep running when this job finishes. By default, an unfinished child is then cancelled. */
+  /** Lets the child keep running when this job finishes, and keeps its undos apart. By default, it is then cancelled. */
   detached?: boolean;
-  /**
-   * Lets a replay use the recorded child although its queue or payload differs, for example because the payload has a
-   * timestamp. `callAll` then matches children by their position. By default, the attempt fails with `STEP_CHANGED`.
-   */
-  payloadMayVary?: boolean;
-  /** Lets the child start and finish although this job has been asked to cancel, unless that is forced. Default: false. */
-  uncancellable?: boolean;
 }
 
 /** A child job that `job.start` has enqueued. */
 export interface Child<Result = unknown> {
   readonly id: JobId<Result>;
-  /** The name of the step that enqueued the child. */
+  /** The full name of the step that enqueued the child. */
   readonly name: string;
-  /** Waits for the child's result. Rejects with `StepFailed` if the child is dead, cancelled or deleted. */
+  /**
+   * Waits for the child's result. Call it once, in the branch that started the child. Rejects with `StepFailed` if the
+   * child is dead, cancelled or deleted.
+   */
   result(): Promise<Result>;
 }
 
@@ -247,86 +236,3 @@ export type AfterJson<T> = T extends Json
     : T extends object
       ? { [Key in keyof T]: AfterJson<T[Key]> }
       : T;
-
-/**
- * The error of a step that has failed for good. If you do not catch it, the job runs its undos and is dead.
- *
- * `reason` is `STEP_FAILED` if the step's function threw, and otherwise `CHILD_DEAD`, `CHILD_UNDO_FAILED`,
- * `CHILD_CANCELLED`, `CHILD_DELETED`,
- * `TIMED_OUT`, `INTERRUPTED` (its worker crashed or ran out of time), `TOO_LARGE`, `INVALID_JSON`, `DEADLOCK` or
- * `BUDGET_EXCEEDED`. For a child, `job` is its ID.
- */
-export class StepFailed extends CorvoError {
-  static {
-    recognizeInAllCopies(StepFailed, "StepFailed");
-  }
-
-  /** The name of the step. */
-  readonly step: string;
-  /** The message of the original error. The error object itself is not stored. */
-  readonly error: string;
-  /** The step's idempotency key. Use it to void an action whose outcome you do not know, for example after a timeout. */
-  readonly key: string;
-
-  /** @internal */
-  constructor(record: { name: string; error: string; errorReason: string; childJobId: string }, key: string) {
-    super(`Step "${record.name}" failed: ${record.error || "it was cancelled"}`, {
-      code: "aborted",
-      reason: record.errorReason || "STEP_FAILED",
-      job: record.childJobId || undefined,
-    });
-    this.name = "StepFailed";
-    this.step = record.name;
-    this.error = record.error;
-    this.key = key;
-  }
-}
-
-/**
- * The error of a step call after the job has been asked to cancel. If you catch it, the steps that you start afterwards
- * run as usual. The job then runs its undos and is cancelled, whether your handler returns or rethrows this error.
- *
- * It is not a `StepFailed`, so a fallback for a failed step does not keep a cancelled job going.
- */
-export class JobCancelled extends CorvoError {
-  static {
-    recognizeInAllCopies(JobCancelled, "JobCancelled");
-  }
-
-  /** The name of the step that was cancelled. */
-  readonly step: string;
-  /** That step's idempotency key. Use it to void its action if its function may have been running. */
-  readonly key: string;
-
-  /** @internal */
-  constructor(step: string, key: string) {
-    super(`The job was cancelled at step "${step}".`, { code: "aborted", reason: "JOB_CANCELLED" });
-    this.name = "JobCancelled";
-    this.step = step;
-    this.key = key;
-  }
-}
-
-/**
- * The error of a step call when this run of the handler is over: the job is suspended, a step will be retried, the lease
- * is lost or the worker is stopping. Let it propagate. If you catch it, no further step starts, and whatever the handler
- * returns or throws is ignored.
- *
- * `reason` is `SUSPENDED` if the job has to wait, and otherwise `INTERRUPTED`. `cause` is the error that ended the run, if any.
- */
-export class Interrupted extends CorvoError {
-  static {
-    recognizeInAllCopies(Interrupted, "Interrupted");
-  }
-
-  /** @internal */
-  constructor(isSuspended: boolean, cause?: unknown) {
-    const what = isSuspended ? "The job has left this worker to wait for a step" : "This run of the handler is over";
-    super(`${what}. Rethrow this error, and catch only StepFailed and JobCancelled to undo steps.`, {
-      code: "aborted",
-      reason: isSuspended ? "SUSPENDED" : "INTERRUPTED",
-      cause,
-    });
-    this.name = "Interrupted";
-  }
-}

@@ -12,12 +12,11 @@ import {
   type StepUpdateSchema,
 } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { CorvoClient } from "../client/client.js";
-import { CorvoError, toCorvoError } from "../core/errors.js";
+import { CorvoError, isAboutContent, isLeaseLost, toCorvoError } from "../core/errors.js";
 import { outsideOfJobs } from "../core/job-scope.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import { Batcher } from "../transport/batcher.js";
 import { errorOf } from "../transport/frames.js";
-import { Rejection } from "./step-errors.js";
 import { RecordCache } from "./step-records.js";
 
 export type Update = MessageInitShape<typeof StepUpdateSchema>;
@@ -35,14 +34,30 @@ function isTransient(error: CorvoError): boolean {
   return error.retryable || error.outcomeUnknown || error.reason === "BEHIND" || error.code === "unauthenticated";
 }
 
+/** The error of an update that the server has rejected, with the action that it asks for. */
+class Rejection extends CorvoError {
+  constructor(
+    error: CorvoError,
+    readonly action: StepAction,
+    retryAfterMs: number,
+  ) {
+    super(error.message, { ...error, retryAfterMs: retryAfterMs || undefined });
+  }
+}
+
+/** Errors of a proxy and of whole requests have no action from the server, so their code decides. */
+export function actionOf(error: CorvoError): StepAction {
+  if (error instanceof Rejection) return error.action;
+  if (isLeaseLost(error)) return StepAction.LEASE_LOST;
+  return isAboutContent(error) ? StepAction.PARK : StepAction.UNSPECIFIED;
+}
+
 export class StepBackend {
   readonly cache = new RecordCache();
   /** How long an interrupted handler may take to return. A worker replaces the value for tests with its own option. */
   stuckGraceMs = 1_000;
   /** True once the worker has begun to shut down, after which no step's function starts. */
   isStopping = false;
-  /** For each queue, how many listeners its handler leaves on the job's signal while no branch is at work. */
-  readonly permanentListeners = new Map<string, number>();
   private readonly steps: Client<typeof StepService>;
   private readonly output: Client<typeof OutputService>;
   private readonly updates = new Batcher((updates: Update[]) =>

@@ -1,65 +1,112 @@
-// The errors with which a step call halts its execution, and what the worker then reports about the attempt.
-import { StepAction, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
-import { CorvoError, isAboutContent, isLeaseLost } from "../core/errors.js";
-import type { Verdict } from "../jobs/outcome.js";
-import { describe } from "./failure.js";
+// The errors that calls throw, and what an error means when it ends a branch or the handler.
 
-/** The error of an update that the server has rejected, with the action that it asks for. */
-export class Rejection extends CorvoError {
-  constructor(
-    error: CorvoError,
-    readonly action: StepAction,
-    retryAfterMs: number,
-  ) {
-    super(error.message, { ...error, retryAfterMs: retryAfterMs || undefined });
+import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
+import { FailureReasonSchema } from "@corvo/gen/corvo/v1/worker_pb.js";
+import { recognizeInAllCopies } from "../core/copies.js";
+import { CorvoError } from "../core/errors.js";
+import { enumWord } from "../gen/conversions.js";
+import type { FailureReason } from "../jobs/job-records.js";
+import { Outcome } from "../jobs/outcome.js";
+
+/**
+ * The error of a call that has failed for good. If you do not catch it, the job rolls back, unless the reason is
+ * `exhausted`. Running out of attempts undoes nothing, and leaves the job parked or dead until you retry it.
+ */
+export class StepFailed extends CorvoError {
+  static {
+    recognizeInAllCopies(StepFailed, "StepFailed");
+  }
+
+  /** Why the call has failed. A child that has ended through a decision passes on its reason, and `job` is its ID. */
+  declare readonly reason: FailureReason;
+  /** The full name of the step. */
+  readonly step: string;
+  /** The message of the original error, or the note of a rejection. The error object itself is not stored. */
+  readonly error: string;
+  /** The step's idempotency key. Use it to void an action whose outcome you do not know, for example after a timeout. */
+  readonly key: string;
+
+  /** @internal */
+  constructor(record: Pick<StepRecord, "name" | "error" | "note" | "reason" | "key" | "childJobId">) {
+    const reason = enumWord(FailureReasonSchema, record.reason);
+    super(`Step "${record.name}" failed: ${record.error || reason}`, {
+      code: "aborted",
+      reason,
+      job: record.childJobId || undefined,
+    });
+    this.name = "StepFailed";
+    this.step = record.name;
+    this.error = record.note || record.error;
+    this.key = record.key;
   }
 }
 
-/** Errors of the SDK, of a proxy and of whole requests have no action from the server, so their code decides. */
-export function actionOf(error: CorvoError): StepAction {
-  if (error instanceof Rejection) return error.action;
-  if (isLeaseLost(error)) return StepAction.LEASE_LOST;
-  if (error.retryAfterMs !== undefined) return StepAction.SNOOZE;
-  if (error.reason === "TOO_LARGE") return StepAction.FAIL_STEP;
-  return isAboutContent(error) ? StepAction.DISCARD : StepAction.FAIL;
+/**
+ * The error of a call when this run of the handler is over, because the job has to wait, was cancelled, or is leaving
+ * this worker. Let it propagate. If you catch it, later calls throw it too, and the handler's result is ignored.
+ *
+ * `reason` is `SUSPENDED` if the job has to wait, and otherwise `INTERRUPTED`.
+ */
+export class Interrupted extends CorvoError {
+  static {
+    recognizeInAllCopies(Interrupted, "Interrupted");
+  }
+
+  /** @internal */
+  constructor(isSuspended: boolean) {
+    const what = isSuspended ? "The job has left this worker to wait for a step" : "This run of the handler is over";
+    super(`${what}. Rethrow this error, and catch only StepFailed.`, {
+      code: "aborted",
+      reason: isSuspended ? "SUSPENDED" : "INTERRUPTED",
+    });
+    this.name = "Interrupted";
+  }
 }
 
-/** Returns what to report after an error in a step call, as opposed to an error in a step's function. */
-export function verdictOnCallError(name: string, cause: unknown): Verdict {
-  const error = cause instanceof CorvoError ? cause : misuse("INVALID_VALUE", describe(cause).error);
-  const message = `${error.reason} in step "${String(name).slice(0, 255)}": ${error.message}`;
-  const action = actionOf(error);
-  if (action === StepAction.SNOOZE) return { call: "release", how: { delayMs: error.retryAfterMs, reason: message } };
-  const final = action === StepAction.DISCARD || action === StepAction.FAIL_STEP;
-  return { call: "fail", thrown: new CorvoError(message, { ...error, cause }), how: { final } };
+/** A misuse of steps, which parks the job. The handler never sees it. */
+export class Mistake extends CorvoError {
+  constructor(reason: "OVERLAPPING_CALLS" | "CALL_NOT_AWAITED" | "DUPLICATE_STEP" | "INVALID_STEP", message: string) {
+    super(`${reason}: ${message}`, { code: "invalid_argument", reason });
+  }
 }
 
-export function misuse(reason: string, message: string): CorvoError {
-  return new CorvoError(message, { code: "invalid_argument", reason });
+/** Returns an error that fails the attempt without the handler seeing it. */
+export function replayError(reason: "HISTORY_CHANGED" | "STEP_CHANGED" | "BRANCH_BLOCKED", message: string) {
+  return new CorvoError(`${reason}: ${message}`, { code: "failed_precondition", reason });
 }
 
-/** Returns the error for a record that does not fit the handler's current code. */
-export function stepChanged(
-  difference: string,
-  remedy = "Give the step a new name, restore the old code, or retry the job from this step.",
-): CorvoError {
-  return new CorvoError(`${difference} ${remedy}`, { code: "failed_precondition", reason: "STEP_CHANGED" });
+/** Returns the first `StepFailed` or outcome among an error and its causes. The error counts as that. */
+export function meaningOf(thrown: unknown): StepFailed | Outcome | undefined {
+  const seen = new Set<unknown>();
+  for (let error = thrown; error instanceof Object && !seen.has(error); error = (error as Error).cause) {
+    if (error instanceof StepFailed || error instanceof Outcome) return error;
+    seen.add(error);
+  }
+  return undefined;
 }
 
-/** Returns the error for a step of a branch that the handler has not waited for. `ending` is what the handler has thrown. */
-export function branchAbandoned(wasSkipped: boolean, ending: unknown): CorvoError {
-  const problem = wasSkipped ? "The step did not run" : "The step's branch did not finish";
-  const cause = ending instanceof Error ? ` The handler's error was: ${ending.message}` : "";
-  return misuse(
-    "BRANCH_ABANDONED",
-    `${problem}, because Promise.all stopped waiting after an error in another branch. Some work may not have been undone. Wait for all branches with Promise.allSettled.${cause}`,
+/** The failed steps of all branches, by the error that their group has thrown. */
+const failedStepsOfGroups = new WeakMap<Error, string[]>();
+
+/** Returns the names of the failed steps that an error stands for, which a retry of the job opens again. */
+export function failedStepsOf(thrown: unknown): string[] {
+  const meaning = meaningOf(thrown);
+  if (!meaning) return [];
+  return (
+    failedStepsOfGroups.get(meaning) ?? (meaning instanceof StepFailed ? [meaning.step] : failedStepsOf(meaning.cause))
   );
 }
 
-/** Returns the error for a wait whose signal has gone to an earlier wait, which the handler no longer awaits. */
-export function signalMissed({ name, triggerName }: StepRecord): CorvoError {
-  return misuse(
-    "SIGNAL_MISSED",
-    `The signal "${triggerName}" went to the earlier wait "${name}", which the handler had left behind, for example in Promise.race. Wait with job.first or timeoutMs instead. To give this job its signal, retry it from the step "${name}".`,
-  );
+/** Chooses what a group throws: an ordinary error before a decision, a decision before `exhausted`, and then the first. */
+export function errorOfGroup(errors: readonly unknown[]): unknown {
+  const chosen = errors.reduce((best, error) => (rankOf(error) < rankOf(best) ? error : best));
+  const meaning = meaningOf(chosen);
+  if (meaning) failedStepsOfGroups.set(meaning, [...new Set(errors.flatMap(failedStepsOf))]);
+  return chosen;
+}
+
+function rankOf(thrown: unknown): number {
+  const meaning = meaningOf(thrown);
+  if (meaning instanceof StepFailed) return meaning.reason === "exhausted" ? 2 : 1;
+  return meaning?.ending.kind === "discard" || meaning?.ending.kind === "cancel" ? 1 : 0;
 }

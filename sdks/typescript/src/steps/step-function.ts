@@ -1,84 +1,48 @@
-// Runs the function of one step: it tells the server if necessary, calls the function, and reports what happened. The
-// server decides whether a failure is final.
+// Runs the function of one step, and describes how it has ended. The server decides whether a failure is final.
+import { AsyncResource } from "node:async_hooks";
 import { clearTimeout, setTimeout } from "node:timers";
-import { StepAction, type StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 import { CorvoError } from "../core/errors.js";
 import { scopes } from "../core/job-scope.js";
 import { jsonText } from "../core/json.js";
 import { checkOptions } from "../core/option-names.js";
 import { parseJson } from "../gen/conversions.js";
 import { type Usage, usageNames, usageReport } from "../jobs/agent.js";
+import { describe } from "../jobs/failure.js";
 import { Outcome } from "../jobs/outcome.js";
+import { OutputWriter } from "../jobs/output-calls.js";
 import { type StandardSchema, validated } from "../jobs/schema.js";
-import { describe } from "./failure.js";
-import { OutputWriter } from "./output-calls.js";
-import { Interrupted, type StepOptions, type StepRun } from "./step-api.js";
-import { actionOf } from "./step-errors.js";
-import type { Call, Execution } from "./step-execution.js";
-import type { StepWrite } from "./step-journal.js";
+import type { StepRun } from "./step-api.js";
+import { Mistake, meaningOf } from "./step-errors.js";
+import type { StepHost } from "./step-host.js";
+import type { Finish, Start } from "./step-journal.js";
 
 const amounts = ["inputTokens", "outputTokens", "cacheCreationTokens", "cacheReadTokens", "costUsd"] as const;
 
-export class RunningStep extends OutputWriter implements StepRun {
+/** One attempt of a function. */
+class RunningStep extends OutputWriter implements StepRun {
   readonly key: string;
+  readonly attempt: number;
   used: Usage | undefined;
-  /** Set when the function's time is up. */
-  timeout: CorvoError | undefined;
-  readonly #execution: Execution;
+  stoppedBy: CorvoError | undefined;
   #abort: AbortController | undefined;
-  #timers: NodeJS.Timeout[] = [];
-  #giveUp: ((error: unknown) => void) | undefined;
 
-  constructor(
-    execution: Execution,
-    readonly name: string,
-  ) {
-    super(execution.delivery, name);
-    this.#execution = execution;
-    this.key = execution.keyOf(name);
+  constructor(host: StepHost, { name, key, failures }: StepRecord) {
+    super(host, name);
+    this.key = key;
+    this.attempt = failures + 1;
   }
 
   /** Created on first use, because most functions never read it. */
   get signal(): AbortSignal {
-    if (!this.#abort) {
-      this.#abort = new AbortController();
-      const reason = this.timeout ?? this.#execution.delivery.stoppedBy;
-      if (reason) this.abort(reason);
-    }
+    this.#abort ??= new AbortController();
+    if (this.stoppedBy) this.#abort.abort(this.stoppedBy);
     return this.#abort.signal;
   }
 
   abort(reason: CorvoError): void {
-    this.#abort?.abort(reason);
-  }
-
-  /** Calls the function. Rejects without waiting for it if it ignores its timeout for the grace period. */
-  async run(run: (step: StepRun) => unknown, timeoutMs: number | undefined): Promise<unknown> {
-    const { delivery, functions } = this.#execution;
-    const scope = { delivery, step: this.name };
-    functions.add(this);
-    if (timeoutMs) this.#expireAfter(timeoutMs);
-    try {
-      return await new Promise((resolve, reject) => {
-        this.#giveUp = reject;
-        Promise.resolve(scopes.storage.run(scope, run, this)).then(resolve, reject);
-      });
-    } finally {
-      scope.step = "";
-      for (const timer of this.#timers) clearTimeout(timer);
-      this.#giveUp = undefined;
-    }
-  }
-
-  #expireAfter(ms: number): void {
-    const expire = () => {
-      const message = `Step "${this.name}" did not finish within its time limit of ${ms} ms (timeoutMs).`;
-      this.timeout = new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
-      const { stuckGraceMs } = this.#execution.delivery.backend;
-      this.#timers.push(setTimeout(() => this.#giveUp?.(this.timeout), stuckGraceMs));
-      this.abort(this.timeout);
-    };
-    this.#timers.push(setTimeout(expire, ms));
+    this.stoppedBy ??= reason;
+    this.#abort?.abort(this.stoppedBy);
   }
 
   get usage(): StepRun["usage"] {
@@ -96,98 +60,103 @@ export class RunningStep extends OutputWriter implements StepRun {
   }
 }
 
-type StepOutcome = Omit<NonNullable<StepWrite["run"]>, "$typeName">;
+export class StepFunction {
+  /** Set once the function has returned. */
+  resultJson: string | undefined;
+  /** The stack of the function's latest error, which the server does not store. */
+  backtrace = "";
+  /** Aborts the running attempt, which is given up after the grace period. */
+  abort: (reason: CorvoError) => void = () => {};
+  /** The function runs in the asynchronous context of its call, such as the caller's trace span. */
+  private readonly context = new AsyncResource("corvo.step");
 
-/**
- * Resolves when the step has a finished record, with the backtrace of the function's error if it threw one. Otherwise
- * the execution halts, and this rejects.
- */
-export async function runStep(
-  { execution, name }: Pick<Call, "execution" | "name">,
-  stored: StepRecord | undefined,
-  run: (step: StepRun) => unknown,
-  { reserveUsd = 0, maxAttempts, timeoutMs, uncancellable, schema, undo }: StepOptions & { schema?: StandardSchema },
-): Promise<string> {
-  const { journal, delivery } = execution;
-  execution.releaseIfStopping();
-  const { afterVersion, inserted } = await execution.startStep(stored);
-  const common = { name, maxAttempts, uncancellable, afterVersion, inserted };
-  if (reserveUsd > 0 || maxAttempts !== undefined || uncancellable || undo || journal.needsBegin) {
-    const undoKey = undo && execution.keyOf(name);
-    await journal.write(reserveUsd > 0 ? { undoKey, reserveUsd, ...common } : { undoKey, begin: true, ...common });
-    if (journal.records.isFinished(name)) return "";
-    // The response's action has halted the execution if a budget has denied the reservation.
-    if (reserveUsd > 0 && !journal.records.byName.get(name)?.reservedUsd) throw new Interrupted(false);
+  constructor(
+    private readonly host: StepHost,
+    readonly start: Start,
+    private readonly body: (step: StepRun) => unknown,
+    private readonly options: { timeoutMs?: number; schema?: StandardSchema },
+  ) {}
+
+  /** Runs one attempt. Never rejects. */
+  async run(record: StepRecord): Promise<Finish | Mistake> {
+    const step = new RunningStep(this.host, record);
+    const ending = await this.context.runInAsyncScope(this.call, this, step).then(
+      (result) => this.onResult(result),
+      async (thrown) => this.onError(await this.host.askOnError(thrown), step),
+    );
+    if (ending instanceof Mistake) return ending;
+    return { name: record.name, run: record.runs, usage: usageReport(step.used), ...ending };
   }
-  const step = new RunningStep(execution, name);
-  const startMs = performance.now();
-  const record = (outcome: StepOutcome) => {
-    execution.functions.delete(step);
-    const durationMs = BigInt(Math.max(0, Math.round(performance.now() - startMs)));
-    // V8 is much slower at adding fields after a spread than before it.
-    return journal.write({ run: { durationMs, usage: usageReport(step.used), ...outcome }, ...common });
-  };
-  // Without a report, the server charges the whole reservation when this attempt ends.
-  const settle = async () => {
-    execution.functions.delete(step);
-    // The execution has a better reason to halt than an error of this write.
-    if (step.used) await journal.write({ ...common, settle: usageReport(step.used) }).catch(() => {});
-  };
-  let outcome: StepOutcome;
-  try {
-    if (delivery.interrupted) {
-      if (reserveUsd > 0) step.used = {}; // A function that never started has cost nothing.
-      throw delivery.signal.reason;
+
+  private async call(step: RunningStep): Promise<unknown> {
+    const { host, start, options } = this;
+    const scope = { delivery: host, step: start.name };
+    const timers: NodeJS.Timeout[] = [];
+    try {
+      return await new Promise((resolve, reject) => {
+        this.abort = (reason) => {
+          timers.push(setTimeout(reject, host.backend.stuckGraceMs, reason).unref());
+          step.abort(reason);
+        };
+        if (host.stoppedBy) this.abort(host.stoppedBy);
+        if (options.timeoutMs) timers.push(setTimeout(() => this.abort(this.timeoutError()), options.timeoutMs));
+        Promise.resolve(scopes.storage.run(scope, this.body, step)).then(resolve, reject);
+      });
+    } finally {
+      scope.step = "";
+      for (const timer of timers) clearTimeout(timer);
     }
-    execution.unreported.add(name);
-    const result = await step.run(run, timeoutMs);
-    if (result instanceof Outcome) throw result;
-    outcome = outcomeOf(result);
-    if (schema && outcome.resultJson !== undefined) await checkNewResult(name, outcome.resultJson, schema);
-  } catch (cause) {
-    const thrown = cause instanceof Outcome ? cause : (step.timeout ?? cause);
-    const isMisuse = thrown instanceof CorvoError && thrown.reason === "NESTED_STEP";
-    const verdict = isMisuse ? execution.halt!.verdict : await delivery.verdictOnError(thrown);
-    // A snooze is not an error, and an error that a shutdown has caused is not the step's fault.
-    const isCutOff = delivery.interrupted && !(delivery.isShuttingDown && verdict.by);
-    if (verdict.call !== "fail" || isMisuse || isCutOff) {
-      if (!isCutOff) execution.unreported.delete(name);
-      if (!isCutOff && !isMisuse) execution.overruleShutdown({ verdict, stepError: { thrown } });
-      execution.stop({ verdict, stepError: { thrown } });
-      await settle();
-      throw new Interrupted(false);
+  }
+
+  private timeoutError(): CorvoError {
+    const message = `Step "${this.start.name}" did not finish within its time limit of ${this.options.timeoutMs} ms (timeoutMs).`;
+    return new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
+  }
+
+  private async onResult(result: unknown): Promise<Partial<Finish> | Mistake> {
+    const { schema } = this.options;
+    try {
+      const resultJson = jsonText(result, "result");
+      // This checks the value that a replay would read, so a result that does not fit is never stored.
+      if (schema) await validated(schema, parseJson(resultJson), "result");
+      this.resultJson = resultJson;
+      return { resultJson };
+    } catch (thrown) {
+      const message = `The function of step "${this.start.name}" has run, but its result cannot be stored. ${describe(thrown).error}`;
+      return new Mistake("INVALID_STEP", message);
     }
-    const { error, backtrace } = describe(verdict.thrown);
-    const errorReason = step.timeout && thrown === step.timeout ? "TIMED_OUT" : "";
-    await record({ error: error || "The function threw an empty error.", errorReason, retryable: !verdict.how.final });
-    execution.unreported.delete(name);
-    if (journal.records.isFinished(name)) return backtrace;
-    execution.stop({ verdict, stepError: { thrown } });
-    throw new Interrupted(false);
   }
-  await record(outcome).catch(async (rejection: CorvoError) => {
-    if (actionOf(rejection) === StepAction.FAIL_STEP)
-      return record({ error: rejection.message, errorReason: "TOO_LARGE" });
-    await settle();
-    throw rejection;
-  });
-  return "";
-}
 
-/** A result without a JSON form is a final failure, because another attempt would only repeat the function's work. */
-function outcomeOf(result: unknown): StepOutcome {
-  try {
-    return { resultJson: jsonText(result, "result") };
-  } catch (cause) {
-    return { error: describe(cause).error || "The result cannot be serialized.", errorReason: "INVALID_JSON" };
+  private onError(thrown: unknown, step: RunningStep): Partial<Finish> | Mistake {
+    const meaning = meaningOf(thrown);
+    if (!(meaning instanceof Outcome)) return { error: this.textOf(step.stoppedBy ?? thrown) };
+    const { ending } = meaning;
+    const afterMs = (ms: number | undefined) => (ms === undefined ? undefined : BigInt(ms));
+    switch (ending.kind) {
+      case "retry":
+        return {
+          error: this.textOf(ending.cause ?? "the function requested a retry"),
+          retryAfterMs: afterMs(ending.afterMs),
+        };
+      case "discard":
+        return { error: this.textOf(ending.cause ?? "the function discarded the step"), discard: true };
+      case "snooze":
+        return { retryAfterMs: afterMs(ending.delayMs) };
+      case "release":
+        return { retryAfterMs: 0n };
+      case "rateLimited":
+        this.host.notePause(ending);
+        return { retryAfterMs: afterMs(ending.pauseMs) };
+      default: {
+        const message = `The function of step "${this.start.name}" chose the outcome "${ending.kind}", which only a handler can choose. Return a value, and decide after the step.`;
+        return new Mistake("INVALID_STEP", message);
+      }
+    }
   }
-}
 
-/** Checks the value that a replay would read, so that a result which does not fit is never stored. */
-async function checkNewResult(name: string, resultJson: string, schema: StandardSchema): Promise<void> {
-  await validated(schema, parseJson(resultJson), "result").catch((cause: Error) => {
-    throw new TypeError(`Step "${name}" returned a value that does not match its schema (${cause.message}).`, {
-      cause,
-    });
-  });
+  private textOf(thrown: unknown): string {
+    const { error, backtrace } = describe(thrown);
+    this.backtrace = backtrace;
+    return error || "The function threw an empty error.";
+  }
 }

@@ -1,153 +1,94 @@
-// Keeps one delivery's step records in sync with the server. Only one request is in flight at a time, so responses apply
-// in order, and the writes of parallel branches that queue up meanwhile share the next update.
+// Keeps one execution's records in step with the server, and queues the starts and outcomes that it has yet to send.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { StepAction, type StepUpdateResult, type StepWriteSchema } from "@corvo/gen/corvo/v1/step_pb.js";
+import {
+  StepAction,
+  type StepFinishSchema,
+  StepKind,
+  type StepRecord,
+  type StepStartSchema,
+  StepState,
+  type StepUpdateResult,
+} from "@corvo/gen/corvo/v1/step_pb.js";
 import { CorvoError } from "../core/errors.js";
 import { itemBytesMin, takeBatch, totalBytes } from "../transport/batcher.js";
 import { bytesAtMost } from "../transport/message-size.js";
-import { afterMicrotasks } from "./microtasks.js";
-import { actionOf } from "./step-errors.js";
-import type { Execution } from "./step-execution.js";
+import type { Update } from "./step-backend.js";
+import type { StepHost } from "./step-host.js";
 import { type Changes, Records } from "./step-records.js";
 
-export type StepWrite = MessageInitShape<typeof StepWriteSchema> & { name: string };
-
-interface Queued {
-  /** Undefined if the caller only wants the latest records. */
-  readonly write: StepWrite | undefined;
-  readonly bytes: number;
-  resolve(): void;
-  reject(error: unknown): void;
-}
-
-const hasOutcome = ({ write }: Queued): boolean => Boolean(write?.run || write?.settle);
+export type Start = MessageInitShape<typeof StepStartSchema> & { name: string; kind: StepKind };
+export type Finish = MessageInitShape<typeof StepFinishSchema> & { name: string };
 
 export class Journal {
   records = new Records();
-  /** How many more attempts the job has if this attempt fails. */
-  private attemptsLeft: number;
-  private readonly queue: Queued[] = [];
-  private isSending = false;
-  isLoading = false;
-  /** The first error. After it, only the outcomes of functions that have already run are still written. */
-  failure: unknown;
+  /** The calls that have no record, and the open functions that are not running, in the order of the calls. */
+  readonly starts = new Map<string, Start>();
+  readonly finishes: Finish[] = [];
+  private isLoading = false;
 
-  constructor(private readonly execution: Execution) {
-    this.attemptsLeft = execution.delivery.job.attemptsLeft;
-  }
+  constructor(
+    private readonly host: StepHost,
+    private readonly onOutcome: (record: StepRecord) => void,
+  ) {}
 
-  /** True if the server has to know which function is running, so that a crash or a cancellation reaches the handler. */
-  get needsBegin(): boolean {
-    return this.records.byName.size === 0 || this.attemptsLeft <= 0 || this.records.cancelling;
-  }
-
-  /** Reads the records of the job's earlier executions. */
-  async load(): Promise<void> {
-    const { job, backend } = this.execution.delivery;
+  /** Reads the records of the job's earlier executions, unless the worker still has them. */
+  async load(): Promise<StepUpdateResult | undefined> {
+    const { job, backend } = this.host;
     this.records = backend.cache.take(job.id) ?? this.records;
+    if (this.records.cursor === job.stepsCursor) return undefined;
     this.isLoading = true;
     // An empty update shares its request with other jobs, whereas a read would need one request for each job.
-    if (this.records.cursor !== job.stepsCursor) await this.update([]);
+    const reply = await this.write({});
     this.isLoading = false;
+    return reply;
   }
 
-  /** Resolves when the write is stored and `records` is up to date. */
-  write(write?: StepWrite): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.queue.push({ write, bytes: itemBytesMin + bytesAtMost(write), resolve, reject });
-      if (!this.isSending) void this.sendQueue();
-    });
+  /**
+   * Sends as many of the queued outcomes and of `starts` as fit into one update, and removes them from their lists.
+   * `ending` is added if that is all of them.
+   */
+  async send(starts: Start[], ending: Pick<Update, "suspend" | "park">): Promise<StepUpdateResult> {
+    const items = [...this.finishes, ...starts].map((item) => ({ bytes: itemBytesMin + bytesAtMost(item) }));
+    const batch = takeBatch(items);
+    const finish = this.finishes.slice(0, batch.length);
+    const start = starts.splice(0, batch.length - finish.length);
+    const furtherSteps = starts.filter(({ child }) => child).length;
+    const reply = await this.write(
+      { finish, start, furtherSteps, ...(items.length === 0 && ending) },
+      totalBytes(batch),
+    );
+    this.finishes.splice(0, finish.length);
+    for (const { name, kind } of start) if (kind !== StepKind.RUN) this.starts.delete(name);
+    return reply;
   }
 
-  private async sendQueue(): Promise<void> {
-    this.isSending = true;
-    const { delivery } = this.execution;
-    while (this.queue.length > 0) {
-      // Parallel branches add their writes meanwhile, and start the functions that the last response has allowed.
-      await new Promise<void>(afterMicrotasks);
-      const batch = takeBatch(this.queue);
-      if (delivery.output) await delivery.output.flush();
-      await this.send(batch);
+  /** Sends an update, and resolves when `records` is up to date. */
+  async write(update: Update, bytes = itemBytesMin): Promise<StepUpdateResult> {
+    const { host } = this;
+    update.jobId = host.job.id;
+    update.fence = BigInt(host.job.fence);
+    update.cursor = this.records.cursor;
+    const isWanted = () => !host.lostBy && !(host.verdictOnStop && update.start?.length);
+    const reply = await host.backend.write(update, bytes, isWanted);
+    // The records of a parked job are not needed, and may already belong to its next execution.
+    if (update.park || reply.action === StepAction.LEASE_LOST) return reply;
+    this.apply(reply);
+    if (reply.hasMore && reply.action === StepAction.UNSPECIFIED) {
+      await this.list();
+      // A read may come from a node that is behind, whereas an update reflects every earlier write.
+      reply.action = (await this.write({})).action;
     }
-    this.isSending = false;
-  }
-
-  /** An update is atomic, so a rejected update is split to find the step that is to blame and to save the others. */
-  private async send(batch: Queued[]): Promise<void> {
-    if (this.failure && !batch.some(hasOutcome)) {
-      for (const { reject } of batch) reject(this.failure);
-      return;
-    }
-    try {
-      await this.update(batch);
-      for (const { resolve } of batch) resolve();
-    } catch (thrown) {
-      if (batch.length > 1 && !this.execution.delivery.lostBy) {
-        this.queue.unshift(...batch.splice(batch.length >> 1));
-        return this.send(batch);
-      }
-      const failsOnlyStep = batch[0].write?.run && actionOf(thrown as CorvoError) === StepAction.FAIL_STEP;
-      if (!failsOnlyStep) this.failure ??= thrown;
-      for (const { reject } of batch) reject(thrown);
-    }
-  }
-
-  private async update(batch: Queued[]): Promise<void> {
-    const { delivery, functions } = this.execution;
-    if (delivery.lostBy) throw delivery.lostBy;
-    const update = {
-      jobId: delivery.job.id,
-      fence: BigInt(delivery.job.fence),
-      cursor: this.records.cursor,
-      steps: batch.map(({ write }) => write).filter((write) => write !== undefined),
-      hasRunningSteps: functions.size > 0 || this.queue.some(hasOutcome),
-      furtherSteps: this.queue.filter(({ write }) => write?.call).length,
-    };
-    try {
-      const result = await delivery.backend.write(update, totalBytes(batch), () => !delivery.lostBy);
-      this.obey(result);
-      this.apply(result);
-      // A result on a later page may come first in the order. A read may also come from a node that is behind, whereas
-      // an update always reflects every earlier write.
-      if (result.hasMore) await this.execution.hold(this.list().then(() => this.update([])));
-    } catch (thrown) {
-      if (actionOf(thrown as CorvoError) === StepAction.LEASE_LOST) delivery.lose();
-      throw thrown;
-    }
-  }
-
-  /** Does what the response to an accepted update says. */
-  private obey({ action, retryAfterMs, attemptsLeft, cancelling, lingerMs, stopReason }: StepUpdateResult): void {
-    const { execution } = this;
-    if (action === StepAction.LEASE_LOST) {
-      execution.delivery.lose(stopReason);
-      throw new CorvoError("The server has stopped the job.", { code: "aborted", reason: "WRONG_STATE" });
-    }
-    if (action === StepAction.SUSPENDED) {
-      execution.delivery.isSuspendedByServer = true;
-      throw new CorvoError("The job has to wait for its children.", { code: "aborted", reason: "WRONG_STATE" });
-    }
-    if (action === StepAction.SNOOZE) {
-      const reason = "The job has to wait for room in a budget.";
-      execution.stop({ verdict: { call: "release", how: { delayMs: retryAfterMs, reason } } });
-    }
-    this.attemptsLeft = attemptsLeft;
-    this.records.cancelling = cancelling;
-    this.records.lingerMs = lingerMs;
+    return reply;
   }
 
   private async list(): Promise<void> {
-    const { job, backend } = this.execution.delivery;
+    const { job, backend } = this.host;
     for (let hasMore = true; hasMore; ) {
       const page = await backend.list(job.id, this.records.cursor);
       if (page.restarted && this.records.cursor !== "") {
         // The handler has already used records that may no longer exist, for example after a restore from a backup.
         if (!this.isLoading)
-          throw new CorvoError("The job's steps were replaced.", {
-            code: "aborted",
-            reason: "BEHIND",
-            retryAfterMs: 0,
-          });
+          throw new CorvoError("The job's steps were replaced.", { code: "aborted", reason: "BEHIND" });
         this.records = new Records();
       }
       this.apply(page);
@@ -157,6 +98,14 @@ export class Journal {
 
   private apply(changes: Changes): void {
     this.records.apply(changes);
-    for (const record of changes.steps) this.execution.onChange(record);
+    for (const record of changes.steps) {
+      if (!hasOutcome(record)) continue;
+      this.starts.delete(record.name);
+      this.onOutcome(record);
+    }
   }
+}
+
+export function hasOutcome(record: StepRecord | undefined): boolean {
+  return record?.state === StepState.COMPLETED || record?.state === StepState.FAILED;
 }

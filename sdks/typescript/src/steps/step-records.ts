@@ -1,48 +1,34 @@
 // A worker's copy of the step records of its jobs. It is cached between executions, so that a job that resumes on the
 // same worker reads only the records that have changed.
-import { type StepRecord, StepState } from "@corvo/gen/corvo/v1/step_pb.js";
+import type { StepRecord } from "@corvo/gen/corvo/v1/step_pb.js";
 
 /** The records that have changed since an earlier cursor. */
 export interface Changes {
   readonly steps: readonly StepRecord[];
   readonly cursor: string;
-  readonly generations?: Readonly<Record<string, number>>;
 }
 
 /** All records of one job, as they were at `cursor`. */
 export class Records {
   readonly byName = new Map<string, StepRecord>();
-  /** The generations of the steps' keys, for the steps whose generation is not 0. */
-  readonly generations = new Map<string, number>();
   cursor = "";
-  /** These two come from the latest update. The server changes the cursor whenever they change. */
-  cancelling = false;
-  lingerMs = 0;
   /** An estimate of the memory that this object uses. */
   bytes = 400;
 
-  apply({ steps, cursor, generations }: Changes): void {
-    for (const name in generations) {
-      this.generations.set(name, generations[name]);
-      this.bytes += 600;
-    }
+  apply({ steps, cursor }: Changes): void {
     for (const record of steps) {
       this.bytes += bytesOf(record) - bytesOf(this.byName.get(record.name));
       this.byName.set(record.name, record);
     }
     this.cursor = cursor;
   }
-
-  isFinished(name: string): boolean {
-    return (this.byName.get(name)?.state ?? StepState.OPEN) !== StepState.OPEN;
-  }
 }
 
 function bytesOf(record: StepRecord | undefined): number {
   if (!record) return 0;
-  const { name, resultJson, error, question, note, signals, steps } = record;
+  const { name, resultJson, error, question, note, signals, children, undos } = record;
   const textLength = name.length + resultJson.length + error.length + question.length + note.length;
-  return 800 + 2 * textLength + 100 * (signals.length + steps.length);
+  return 800 + 2 * textLength + 100 * (signals.length + children.length + 4 * undos.length);
 }
 
 /** Keeps the records of the jobs that left this worker most recently. */

@@ -17,6 +17,7 @@ import {
   type FetchBatchJob,
   JobBatchSchema,
   LifecycleStreamResponseSchema,
+  UndoingSchema,
 } from "@corvo/gen/corvo/v1/worker_pb.js";
 import { ProbeSchedule } from "../core/retry.js";
 import type { Endpoint } from "./endpoint.js";
@@ -311,7 +312,7 @@ function decodeJob(r: FetchBatchJobReader, bytes: Buffer): FetchBatchJob {
     timeLimitMs: BigInt(r.timeLimitMs),
     stepsCursor: text(bytes, r.stepsCursorStart, r.stepsCursorEnd),
     attemptsBefore: r.attemptsBefore,
-    outputPosition: text(bytes, r.outputPositionStart, r.outputPositionEnd),
+    undoing: r.hasUndoing ? fromBinary(UndoingSchema, bytes.subarray(r.undoingStart, r.undoingEnd)) : undefined,
     idempotencyKey: text(bytes, r.idempotencyKeyStart, r.idempotencyKeyEnd),
     uniqueKey: text(bytes, r.uniqueKeyStart, r.uniqueKeyEnd),
     batch: r.hasBatch ? fromBinary(JobBatchSchema, bytes.subarray(r.batchStart, r.batchEnd)) : undefined,

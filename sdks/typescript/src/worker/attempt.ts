@@ -1,9 +1,11 @@
 // Runs one attempt: it calls the handler, and decides from the result or the error what to report to the server.
 
 import { scopes } from "../core/job-scope.js";
-import { type Verdict, verdictOn } from "../jobs/outcome.js";
+import { Outcome, type Verdict, verdictOnOutcome, verdictOnResult } from "../jobs/outcome.js";
 import { validated } from "../jobs/schema.js";
 import { inTrace, isTracing } from "../jobs/trace.js";
+import { failedStepsOf, meaningOf } from "../steps/step-errors.js";
+import { Execution } from "../steps/step-execution.js";
 import type { Delivery } from "./delivery.js";
 import type { Handling } from "./job-context.js";
 import { type Middleware, through } from "./middleware.js";
@@ -17,20 +19,38 @@ export async function attempt(
   handling: Handling | undefined,
   middleware: readonly Middleware[],
 ): Promise<Verdict> {
-  const { job } = delivery;
   delivery.handling = handling;
+  if (delivery.job.stepsCursor !== "") {
+    delivery.execution = new Execution(delivery);
+    await delivery.execution.load();
+    if (delivery.execution.halt) return delivery.execution.halt;
+  }
   try {
-    if (job.stepsCursor !== "") await delivery.openExecution().load();
     // Most attempts need no wrapper, and each one costs promises.
     const isPlain = handling && !handling.schema && middleware.length === 0 && !isTracing() && !scopes.coverHandlers;
-    const returned = await (isPlain ? delivery.run(handling.handler) : runWrapped(delivery, middleware));
-    const halt = delivery.execution?.halt;
-    return delivery.conclude(halt && !halt.stepError ? halt.verdict : verdictOn(returned, job));
+    const result = await (isPlain ? delivery.run(handling.handler) : runWrapped(delivery, middleware));
+    return delivery.execution?.halt ?? verdictOnResult(result);
   } catch (thrown) {
-    const halt = delivery.execution?.halt;
-    const isDecided = halt && (!halt.stepError || halt.stepError.thrown === thrown);
-    return delivery.conclude(isDecided ? halt.verdict : await delivery.verdictOnError(thrown));
+    if (delivery.execution?.halt) return delivery.execution.halt;
+    const verdict = verdictOnError(delivery, await delivery.askOnError(thrown));
+    // Middleware and `onError` can decide before the handler has run, but must not end a job that has unreached records.
+    if (verdict.call === "ack" || verdict.by?.kind === "discard" || verdict.by?.kind === "cancel")
+      delivery.execution?.requireReplayed();
+    return delivery.execution?.halt ?? verdict;
   }
+}
+
+function verdictOnError({ job, stoppedBy }: Delivery, thrown: unknown): Verdict {
+  const meaning = meaningOf(thrown);
+  // Node's functions throw "The operation was aborted", and keep the signal's reason as the cause.
+  if (!meaning)
+    return { call: "fail", thrown: stoppedBy && Object(thrown).cause === stoppedBy ? stoppedBy : thrown, how: {} };
+  const verdict: Verdict =
+    meaning instanceof Outcome
+      ? verdictOnOutcome(meaning, job)
+      : { call: "fail", thrown, how: { final: true, reason: meaning.reason } };
+  if (verdict.call === "fail" && verdict.how.reason) verdict.how.failedSteps = failedStepsOf(thrown);
+  return verdict;
 }
 
 /** Middleware sees the error of a handler that a shutdown has cut off, but cannot replace it. */
@@ -38,12 +58,12 @@ function runWrapped(delivery: Delivery, middleware: readonly Middleware[]): Prom
   let cutOff: { thrown: unknown } | undefined;
   const handle = () =>
     validateAndHandle(delivery).catch((thrown) => {
-      if (delivery.isCutOffWith(thrown)) cutOff = { thrown };
+      if (delivery.isShuttingDown && !meaningOf(thrown)) cutOff = { thrown };
       throw thrown;
     });
   const run = () =>
     inTrace(delivery.job, () =>
-      through(middleware, delivery, handle).finally(() => cutOff && Promise.reject(cutOff.thrown)),
+      through(middleware, delivery.job, handle).finally(() => cutOff && Promise.reject(cutOff.thrown)),
     );
   return scopes.coverHandlers ? scopes.storage.run({ delivery, step: "" }, run) : run();
 }

@@ -2,22 +2,19 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { setMaxListeners } from "node:events";
-import { StepAction } from "@corvo/gen/corvo/v1/step_pb.js";
 import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CorvoClient } from "../client/client.js";
 import type { ReleaseOptions } from "../client/work-calls.js";
 import { newRequestId } from "../core/calls.js";
-import { CorvoError, isAboutContent, toCorvoError } from "../core/errors.js";
+import { CorvoError, isAboutContent, isLeaseLost, toCorvoError } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import type { AckFields } from "../jobs/agent.js";
-import { FetchedJob } from "../jobs/fetched-job.js";
-import type { Verdict } from "../jobs/outcome.js";
-import { describe } from "../steps/failure.js";
+import { describe } from "../jobs/failure.js";
+import type { FailOptions, Verdict } from "../jobs/outcome.js";
 import { StepBackend } from "../steps/step-backend.js";
-import { actionOf } from "../steps/step-errors.js";
 import { attempt } from "./attempt.js";
-import { Delivery } from "./delivery.js";
+import { Delivery, type DeliveryListener } from "./delivery.js";
 import type { Handlers } from "./handlers.js";
 import type { WorkerCounters } from "./health.js";
 import type { LeaseKeeper } from "./lease-keeper.js";
@@ -116,7 +113,7 @@ export class Deliveries {
   take(jobs: readonly FetchBatchJob[]): void {
     if (jobs.length === 0) return;
     const nowMs = performance.now();
-    const taken = jobs.map((job) => new Delivery(new FetchedJob(job), this.backend, this.onLost, nowMs));
+    const taken = jobs.map((job) => new Delivery(job, this.backend, this.listener, nowMs));
     for (const delivery of taken) {
       this.held.get(delivery.job.id)?.lose(); // no heartbeat will ask for the earlier attempt any more
       this.held.set(delivery.job.id, delivery);
@@ -202,11 +199,10 @@ export class Deliveries {
     const handling = this.worker.handlings.get(delivery.job.queue);
     const timeoutMs = handling?.timeoutMs;
     const { timeLimitMs } = delivery.job;
-    // At the job's time limit, the server fails the attempt by itself, so the worker reports nothing.
     if (timeLimitMs > 0 && timeLimitMs <= (timeoutMs ?? timeLimitMs))
-      delivery.timer = setTimeout(() => delivery.lose(), timeLimitMs);
+      delivery.timer = setTimeout(() => delivery.askToStop("time_limit"), timeLimitMs);
     else if (timeoutMs !== undefined)
-      delivery.timer = setTimeout(() => void this.expire(delivery, timeoutMs), timeoutMs);
+      delivery.timer = setTimeout(() => delivery.askToStop("handler_timeout"), timeoutMs);
     const startMs = performance.now();
     delivery.hasSlot = true;
     const verdict = await attempt(delivery, handling, this.worker.middleware);
@@ -218,46 +214,40 @@ export class Deliveries {
     if (nowMs - this.turnStartMs < turnMsMax && !this.isNextLarge) this.fillSlots(nowMs);
   }
 
-  /** `verdict` is undefined if the handler is stuck. */
-  private freeSlot(delivery: Delivery, verdict: Verdict | undefined): void {
+  private freeSlot(delivery: Delivery, verdict: Verdict): void {
     delivery.hasSlot = false;
     this.worker.counters.set("running", --this.running);
     if (delivery.state === "lost") this.forget(delivery);
     else if (delivery.state === "running") {
       delivery.state = "finished";
       if (delivery.acknowledged) this.forget(delivery, { type: "acked", job: delivery.job });
-      else if (verdict) this.report(delivery, verdict);
+      else this.report(delivery, verdict);
     }
     this.loop.wake();
-  }
-
-  /** Fails an attempt whose handler's time limit has passed. */
-  private async expire(delivery: Delivery, timeoutMs: number): Promise<void> {
-    this.startGrace(delivery);
-    if (delivery.state !== "running" || delivery.acknowledged) return;
-    const message = `The handler did not finish within its time limit of ${timeoutMs} ms (handlerTimeoutMs).`;
-    const error = new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
-    delivery.end(error);
-    this.report(delivery, await delivery.verdictOnError(error));
   }
 
   /** A handler that was told to stop keeps its slot for the grace period. JavaScript cannot stop it, so it may run on after that. */
   private startGrace(delivery: Delivery): void {
     clearTimeout(delivery.timer);
-    const giveUp = (): void => {
-      this.worker.counters.set("stuck", ++this.stuck);
-      this.worker.emit({ type: "stuck", job: delivery.job });
-      this.freeSlot(delivery, undefined);
-      delivery.execution?.unwind();
-    };
-    delivery.timer = setTimeout(giveUp, this.worker.options.stuckGraceMs).unref();
+    delivery.timer = setTimeout(() => this.onStuck(delivery), this.worker.options.stuckGraceMs).unref();
+  }
+
+  private onStuck(delivery: Delivery): void {
+    if (!delivery.hasSlot) return;
+    this.worker.counters.set("stuck", ++this.stuck);
+    this.worker.emit({ type: "stuck", job: delivery.job });
+    const { execution, stoppedBy } = delivery;
+    this.freeSlot(delivery, execution?.halt ?? { call: "fail", thrown: stoppedBy, how: {} });
+    if (stoppedBy && delivery.state === "finished") delivery.end(stoppedBy);
   }
 
   /** Tells the server how an attempt has ended. If that is impossible, the lease expires by itself. */
   private report(delivery: Delivery, verdict: Verdict): void {
     const flushing = delivery.output?.flush();
     if (flushing) void this.counted(flushing).then(() => this.report(delivery, verdict));
-    else if (verdict.call === "suspend") void this.suspend(delivery, verdict.steps, verdict.count);
+    else if (verdict.call === "suspended") this.forget(delivery, { type: "suspended", job: delivery.job });
+    else if (verdict.call === "parked")
+      this.forget(delivery, { type: "failed", job: delivery.job, error: verdict.thrown, status: "parked" });
     else if (verdict.call === "ack") this.loop.acknowledge(delivery, verdict.fields);
     else if (verdict.call === "release") {
       delivery.notePause(verdict.by);
@@ -277,24 +267,8 @@ export class Deliveries {
     return this.fail(delivery, error, { ...how, final: true });
   }
 
-  /** Gives up the lease until `count` of the steps have finished. Never rejects. */
-  private async suspend(delivery: Delivery, steps: string[], count: number): Promise<void> {
-    const { job, execution } = delivery;
-    try {
-      await this.counted(execution!.branches.suspend(steps, count));
-    } catch (thrown) {
-      // After a lost response, the server rejects the retry because the job is already suspended.
-      if (actionOf(thrown as CorvoError) !== StepAction.LEASE_LOST) return this.fail(delivery, thrown);
-    }
-    this.forget(delivery, { type: "suspended", job });
-  }
-
   /** Reports a failed attempt. Never rejects. */
-  async fail(
-    delivery: Delivery,
-    thrown: unknown,
-    how: { retryAfterMs?: number; final?: boolean; timeoutMs?: number } = {},
-  ): Promise<void> {
+  async fail(delivery: Delivery, thrown: unknown, how: FailOptions & { timeoutMs?: number } = {}): Promise<void> {
     const { job } = delivery;
     const { error, backtrace } = describe(thrown);
     try {
@@ -305,6 +279,7 @@ export class Deliveries {
       );
       this.forget(delivery, { type: "failed", job, error: thrown, status });
     } catch (cause) {
+      if (delivery.stopCause && isLeaseLost(cause)) return this.forget(delivery);
       this.forget(delivery, { type: "fail_refused", job, error: thrown, cause: toCorvoError(cause) });
     }
   }
@@ -313,8 +288,7 @@ export class Deliveries {
   private async release(delivery: Delivery, how: ReleaseOptions): Promise<void> {
     const { job } = delivery;
     try {
-      const betweenSteps = delivery.execution?.isBetweenSteps;
-      const options = { ...how, betweenSteps, limits: delivery.limitReports, fence: job.fence };
+      const options = { ...how, limits: delivery.limitReports, fence: job.fence };
       await this.persist(
         (once) => this.worker.client.release(job.id, { ...options, ...once }),
         how.timeoutMs === undefined,
@@ -323,6 +297,7 @@ export class Deliveries {
     } catch (cause) {
       // The checkpoint cannot be serialized, or is too large.
       if (!(cause instanceof CorvoError) || isAboutContent(cause)) return this.fail(delivery, cause);
+      if (delivery.stopCause && isLeaseLost(cause)) return this.forget(delivery);
       this.forget(delivery, { type: "release_refused", job, cause });
     }
   }
@@ -357,18 +332,22 @@ export class Deliveries {
     }
   }
 
-  private readonly onLost = (delivery: Delivery): void => {
-    this.worker.keeper.drop(delivery);
-    if (delivery.hasSlot) this.startGrace(delivery);
-    else {
-      this.waiting = this.waiting.filter((one) => one !== delivery);
-      this.forget(delivery);
-      this.loop.wake();
-    }
-    const { job, timedOut, isSuspendedByServer } = delivery;
-    this.worker.emit(
-      isSuspendedByServer ? { type: "suspended", job } : { type: "lease_lost", job, timedOut, error: delivery.lostBy! },
-    );
+  private readonly listener: DeliveryListener = {
+    lost: (delivery) => {
+      this.worker.keeper.drop(delivery);
+      if (!delivery.hasSlot) {
+        this.waiting = this.waiting.filter((one) => one !== delivery);
+        this.forget(delivery);
+        this.loop.wake();
+      } else if (!delivery.stopCause) this.startGrace(delivery);
+      this.worker.emit({ type: "lease_lost", job: delivery.job, error: delivery.lostBy! });
+    },
+    askedToStop: (delivery) => {
+      if (delivery.hasSlot) this.startGrace(delivery);
+      else this.releaseWaiting((one) => one === delivery);
+      this.worker.emit({ type: "asked_to_stop", job: delivery.job, error: delivery.stoppedBy! });
+    },
+    stuck: (delivery) => this.onStuck(delivery),
   };
 
   /** Removes a job that needs no further report to the server. */
@@ -401,9 +380,7 @@ export class Deliveries {
 
   private async giveUp(delivery: Delivery): Promise<void> {
     clearTimeout(delivery.timer);
-    delivery.execution?.stop({ verdict: { call: "release", how: {} } });
-    delivery.execution?.unwind();
-    if (delivery.state === "lost") return this.forget(delivery);
+    if (delivery.state === "lost" || delivery.execution?.isLeaving) return this.forget(delivery);
     this.worker.emit({ type: "given_up", job: delivery.job });
     delivery.end(
       new CorvoError("The worker shut down before the handler finished.", { code: "aborted", reason: "SHUTDOWN" }),

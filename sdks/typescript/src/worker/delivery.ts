@@ -1,29 +1,37 @@
-// A job while a worker holds it, which is also the context that its handler receives.
+// A job while a worker holds it: its lease, the request to stop its handler, and what the handler reports on the way.
 
-import { getEventListeners } from "node:events";
+import type { FetchBatchJob } from "@corvo/gen/corvo/v1/worker_pb.js";
 import type { CommitOptions, Committed } from "../client/commit.js";
 import { CorvoError, isLeaseLost } from "../core/errors.js";
 import { currentStep } from "../core/job-scope.js";
 import type { Usage } from "../jobs/agent.js";
-import type { FetchedJob } from "../jobs/fetched-job.js";
+import { describe } from "../jobs/failure.js";
+import type { LeaseStatus, StopCause } from "../jobs/fetched-job.js";
 import { type LimitReport, withCharge, withPause } from "../jobs/limit-reports.js";
-import { type Ending, Outcome, type Verdict, verdictOn } from "../jobs/outcome.js";
-import { OutputWriter } from "../steps/output-calls.js";
-import { JobCancelled, type OutputCalls, type StepCalls, StepFailed } from "../steps/step-api.js";
+import type { Ending, Verdict } from "../jobs/outcome.js";
 import type { StepBackend } from "../steps/step-backend.js";
-import * as calls from "../steps/step-calls.js";
-import * as children from "../steps/step-children.js";
-import { type Call, Execution } from "../steps/step-execution.js";
+import { Call, makeCall } from "../steps/step-call.js";
+import { meaningOf } from "../steps/step-errors.js";
+import { Execution } from "../steps/step-execution.js";
 import type { StepHost } from "../steps/step-host.js";
-import { isRolledBack } from "../steps/step-rollback.js";
-import type { Handler, Handling, JobContext } from "./job-context.js";
+import type { Branch } from "../steps/step-turns.js";
+import type { Handler, Handling } from "./job-context.js";
 import { Output } from "./output-writer.js";
+import { type Holder, RunningJob } from "./running-job.js";
+
+/** What a delivery tells its worker. */
+export interface DeliveryListener {
+  lost(delivery: Delivery): void;
+  askedToStop(delivery: Delivery): void;
+  stuck(delivery: Delivery): void;
+}
 
 /**
  * A job that this worker holds. It is `ready` while it waits for a slot, `running` while its handler runs, and
  * `finished` while its outcome is being reported. It is `lost` if the lease is gone, even if the handler still runs.
  */
-export class Delivery implements JobContext, StepHost {
+export class Delivery implements Holder, StepHost {
+  readonly job: RunningJob;
   state: "ready" | "running" | "finished" | "lost" = "ready";
   leaseExpiresAt: Date | undefined;
   /** True if a commit has already acknowledged the job. */
@@ -35,170 +43,118 @@ export class Delivery implements JobContext, StepHost {
   /** What the server is to tell the job's limits when this attempt finishes. */
   limitReports: LimitReport[] | undefined;
   handling: Handling | undefined;
-  /** Which part of the attempt is running. Only the handler can use steps. */
-  phase: "middleware" | "handler" | "over" = "middleware";
   /** Undefined unless the job uses steps. */
   execution: Execution | undefined;
   /** Undefined unless the job writes output. */
   output: Output | undefined;
-  /** The checkpoints, progress, usage and commits that are in flight. The job is not suspended before they finish. */
-  reports: Set<Promise<unknown>> | undefined;
-  /** Resolves the promise that `run` has returned. */
-  private resolveRun: ((result: unknown) => void) | undefined;
-  private hasSavedCheckpoint = false;
-  private handlerEnd: Promise<void> | undefined;
-  private abort: AbortController | undefined;
   /** Why its signal has fired. */
   stoppedBy: CorvoError | undefined;
+  /** Why its handler was asked to stop, although the worker still has the lease. */
+  stopCause: StopCause | "handler_timeout" | undefined;
   /** Why nothing more can be reported about it. */
   lostBy: CorvoError | undefined;
-  /** True if the lease has ended only because the job has to wait for its children. */
-  isSuspendedByServer = false;
+  /** Only the handler can use steps, and its middleware cannot. */
+  private phase: "before" | "handler" | "after" = "before";
+  /** The checkpoints, progress, usage and commits that are in flight. The job is not suspended before they finish. */
+  private reports: Set<Promise<unknown>> | undefined;
+  /** Settles the promise that `run` has returned. */
+  private settleRun: ((result: unknown) => void) | undefined;
+  /** The handler's promise, once it has settled in a workflow. */
+  private handlerEnd: Promise<unknown> | undefined;
+  private hasSavedCheckpoint = false;
+  private hasDroppedProgress = false;
+  private abort: AbortController | undefined;
 
   constructor(
-    readonly job: FetchedJob,
+    private readonly leased: FetchBatchJob,
     readonly backend: StepBackend,
-    private readonly onLost: (delivery: Delivery) => void,
+    private readonly listener: DeliveryListener,
     readonly fetchedAtMs = 0,
-  ) {}
-
-  get id(): string {
-    return this.job.id;
+  ) {
+    this.job = new RunningJob(leased, this);
   }
 
-  get fence(): number {
-    return this.job.fence;
-  }
+  // The handler.
 
-  /** Applies the server's response to a heartbeat for this job. */
-  renewed(said: { status: "ok" | "cancel"; leaseExpiresAt: Date | undefined; stepsCursor?: string } | undefined): void {
-    if (said?.leaseExpiresAt) this.leaseExpiresAt = said.leaseExpiresAt;
-    if (said?.status === "cancel") this.lose();
-    else if (said?.stepsCursor) this.execution?.onCursor(said.stepsCursor);
-  }
-
-  /** Calls the handler. Settles when it and its running steps have finished, or when its steps give up on it. */
+  /** Calls the handler, and settles as it does. If its steps halt, that takes the place of the handler's own end. */
   run(handler: Handler<unknown, unknown>): Promise<unknown> {
     return new Promise((resolve, reject) => {
+      const { payload } = this.job;
+      const end = (settle: (value: unknown) => void, value: unknown) => {
+        this.phase = "after";
+        if (!this.execution) return settle(value);
+        this.handlerEnd = running;
+        this.execution.end(this.execution.root, settle === reject ? value : undefined);
+      };
       this.phase = "handler";
-      this.resolveRun = resolve;
-      const onError = (thrown: unknown) => this.afterHandler(reject, thrown);
+      this.settleRun = resolve;
+      if (this.execution) void this.runSteps(this.execution);
+      let running: Promise<unknown>;
       try {
-        this.handlerEnd = Promise.resolve(handler(this.job.payload, this)).then(
-          (result) => this.afterHandler(resolve, result),
-          onError,
-        );
+        running = Promise.resolve(handler(payload, this.job));
       } catch (thrown) {
-        onError(thrown);
+        running = Promise.reject(thrown);
       }
+      running.then(
+        (result) => end(resolve, result),
+        (thrown) => end(reject, thrown),
+      );
     });
   }
 
-  /** Gives the handler's async stack traces a last frame, even if the handler returns a promise without awaiting it. */
-  async awaitHandler(): Promise<void> {
-    const { handlerEnd } = this;
-    this.handlerEnd = undefined;
-    await handlerEnd;
+  private async runSteps(execution: Execution): Promise<void> {
+    await execution.run();
+    const { halt } = execution;
+    if (!halt) this.settleRun?.(this.handlerEnd);
+    else this.settleRun?.("thrown" in halt ? Promise.reject(halt.thrown) : undefined);
   }
 
-  private afterHandler(settle: (value: unknown) => void, value: unknown): void {
-    if (this.execution) this.execution.drain(() => this.leaveHandler(settle, value), value);
-    else this.leaveHandler(settle, value);
-  }
-
-  private leaveHandler(settle: ((value: unknown) => void) | undefined, value: unknown): void {
-    this.phase = "middleware";
-    settle?.(value);
-  }
-
-  /** Returns from `run` with the halt of the steps, instead of what the handler has returned or thrown. */
-  leaveHalted(verdict: Verdict, stepError: { thrown: unknown } | undefined): void {
-    const failure = stepError ?? (verdict.call === "fail" && !isRolledBack(verdict.thrown) ? verdict : undefined);
-    this.leaveHandler(this.resolveRun, failure && Promise.reject(failure.thrown));
-  }
-
-  /**
-   * Decides what to report after the handler or a step threw. If `onError` throws too, its error replaces the original.
-   * Never rejects.
-   */
-  async verdictOnError(thrown: unknown): Promise<Verdict> {
-    if (this.isCutOffWith(thrown)) return failed(thrown);
-    try {
-      const chosen = thrown instanceof Outcome ? thrown : await this.handling?.onError?.(thrown, this);
-      return chosen ? verdictOn(chosen, this.job) : failed(thrown);
-    } catch (second) {
-      return second instanceof Outcome ? this.verdictOnError(second) : failed(second);
+  /** Makes a call in a branch, or in the handler itself. A job's first call starts its execution. */
+  call(branch: Branch | undefined, name: string, body: (call: Call) => Promise<unknown>): Promise<unknown> {
+    if (this.phase === "before")
+      return Promise.reject(new TypeError(`Middleware cannot use steps. Call "${name}" in the handler.`));
+    if (!this.execution && this.phase === "after") {
+      process.emitWarning(
+        `Job ${this.job.id} ignored the call "${name}", because its handler had ended.`,
+        "CorvoWarning",
+      );
+      return new Promise(() => {});
     }
+    if (!this.execution) {
+      this.execution = new Execution(this);
+      if (this.lostBy) this.execution.onLeaseLost();
+      void this.runSteps(this.execution);
+    }
+    return makeCall(new Call(this.execution, branch ?? this.execution.root, name), body);
   }
 
-  /** Once a shutdown has interrupted a handler, every error counts as its result, unless the handler chose an outcome. */
-  isCutOffWith(thrown: unknown): boolean {
-    return this.isShuttingDown && !(thrown instanceof Outcome);
+  /** Returns the `job` of a branch. */
+  jobOf(branch: Branch): RunningJob {
+    const job = new RunningJob(this.leased, this, branch);
+    job.restore(this.job.payload);
+    return job;
   }
 
-  /** Marks the attempt as over, and caches the job's records if it will probably run again. */
-  conclude(verdict: Verdict): Verdict {
-    this.phase = "over";
-    this.output?.replay.end();
-    if (this.execution && verdict.call !== "ack" && !this.lostBy)
-      this.backend.cache.put(this.job.id, this.execution.journal.records);
-    return verdict;
-  }
-
-  openExecution(): Execution {
-    return (this.execution ??= new Execution(this));
+  /** Lets `onError` choose an outcome for an ordinary error, and returns what counts as thrown. Never rejects. */
+  async askOnError(thrown: unknown): Promise<unknown> {
+    try {
+      if (!meaningOf(thrown) && !this.isShuttingDown) await this.handling?.onError?.(thrown, this.job);
+      return thrown;
+    } catch (chosen) {
+      return chosen;
+    }
   }
 
   openOutput(): Output {
     return (this.output ??= new Output(this));
   }
 
-  // These are getters, so that handlers can destructure them and jobs without steps or output do not pay for them.
-  get step(): StepCalls["step"] {
-    return this.stepCall(calls.step);
-  }
-  get sleep(): StepCalls["sleep"] {
-    return this.stepCall(calls.sleep);
-  }
-  get sleepUntil(): StepCalls["sleepUntil"] {
-    return this.stepCall(calls.sleepUntil);
-  }
-  get waitFor(): StepCalls["waitFor"] {
-    return this.stepCall(calls.waitFor);
-  }
-  get approval(): StepCalls["approval"] {
-    return this.stepCall(calls.approval);
-  }
-  get start(): StepCalls["start"] {
-    return this.stepCall(children.start);
-  }
-  get call(): StepCalls["call"] {
-    return this.stepCall(children.callOne);
-  }
-  get callAll(): StepCalls["callAll"] {
-    return this.stepCall(children.callAll);
-  }
-  get first(): StepCalls["first"] {
-    return this.stepCall(calls.first);
-  }
-  get patched(): StepCalls["patched"] {
-    return this.stepCall(calls.patched);
-  }
-  get write(): OutputCalls["write"] {
-    return new OutputWriter(this).write;
-  }
-  get data(): OutputCalls["data"] {
-    return new OutputWriter(this).data;
-  }
-  get log(): OutputCalls["log"] {
-    return new OutputWriter(this).log;
+  /** Gives the handler up as stuck. */
+  giveUp(): void {
+    this.listener.stuck(this);
   }
 
-  /** Results come from JSON, so their type is whatever `StepCalls` promises. */
-  private stepCall<Args extends unknown[]>(body: (call: Call, ...args: Args) => Promise<unknown>) {
-    return (name: string, ...args: Args) =>
-      this.openExecution().call(name, (call) => body(call, ...args)) as Promise<never>;
-  }
+  // The lease, and the request to stop.
 
   /** Created on first use, because most handlers of short jobs never read it. */
   get signal(): AbortSignal {
@@ -209,38 +165,10 @@ export class Delivery implements JobContext, StepHost {
     return this.abort.signal;
   }
 
-  /** How many operations and other listeners are waiting for `signal` to be aborted. */
-  get signalListeners(): number {
-    return this.abort ? getEventListeners(this.abort.signal, "abort").length : 0;
-  }
-
-  /** A getter, so that handlers can destructure it and jobs without limits do not pay for a function. */
-  get charge(): JobContext["charge"] {
-    return (limit, cost) => {
-      this.limitReports = withCharge(this.job, this.limitReports ?? [], limit, cost);
-    };
-  }
-
-  /** Adds the pause that `outcome.rateLimited` asks for to `limitReports`. */
-  notePause(ending: Ending | undefined): void {
-    if (ending?.kind === "rateLimited")
-      this.limitReports = withPause(this.limitReports ?? [], ending.limit, ending.pauseMs);
-  }
-
-  /** True if the job's time limit has passed. */
-  get timedOut(): boolean {
-    return this.lostBy?.reason === "TIMEOUT";
-  }
-
   /** False for a job with a single attempt that would have to start from the beginning. */
   get mayRestart(): boolean {
-    const { maxAttempts, checkpointJson, stepsCursor } = this.job;
-    return maxAttempts > 1 || Boolean(checkpointJson || stepsCursor || this.hasSavedCheckpoint || this.execution);
-  }
-
-  /** True after `interrupt`. An error that the handler throws afterwards is not the job's fault. */
-  get interrupted(): boolean {
-    return this.stoppedBy !== undefined;
+    const { maxAttempts, checkpointJson } = this.job;
+    return maxAttempts > 1 || Boolean(checkpointJson || this.hasSavedCheckpoint || this.execution);
   }
 
   /** True if the worker's shutdown timeout has interrupted the handler. */
@@ -248,19 +176,44 @@ export class Delivery implements JobContext, StepHost {
     return this.stoppedBy?.reason === "SHUTDOWN";
   }
 
-  /** Aborts the handler's signal. The handler can still save a checkpoint. */
+  /** True if the server has taken the job away, and keeps the lease only until the handler has ended. */
+  get isWithdrawn(): boolean {
+    return this.stopCause !== undefined && this.stoppedBy?.reason !== "TIMEOUT";
+  }
+
+  /** What to report if a workflow must start no more steps here. The server knows every cause but the handler's timeout. */
+  get verdictOnStop(): Verdict | undefined {
+    if (this.stopCause === "handler_timeout") return { call: "fail", thrown: this.stoppedBy, how: {} };
+    return this.stoppedBy || this.backend.isStopping ? { call: "release", how: {} } : undefined;
+  }
+
+  /** Applies the server's response to a heartbeat for this job. */
+  renewed(said: LeaseStatus | undefined): void {
+    if (said?.leaseExpiresAt) this.leaseExpiresAt = said.leaseExpiresAt;
+    if (said?.stop) this.askToStop(said.stop);
+    else if (said?.status === "cancel") this.lose();
+    else if (said?.stepsCursor) this.execution?.onNotice(said.stepsCursor);
+  }
+
+  /** Aborts the handler's signal. The worker keeps the lease, and reports whatever the handler then does. */
+  askToStop(cause: NonNullable<Delivery["stopCause"]>): void {
+    if (this.stopCause || !this.isHeld) return;
+    this.stopCause = cause;
+    this.interrupt(stopError(cause, cause === "time_limit" ? this.job.timeLimitMs : this.handling?.timeoutMs));
+    this.listener.askedToStop(this);
+  }
+
+  /** Aborts the signals of the handler and its steps. */
   interrupt(by: CorvoError): void {
     this.stoppedBy ??= by;
     this.abort?.abort(this.stoppedBy);
-    for (const step of this.execution?.functions ?? []) step.abort(this.stoppedBy);
+    this.execution?.abort(this.stoppedBy);
   }
 
   /** Finishes the attempt although its handler is still running. */
   end(by: CorvoError): void {
     this.state = "finished";
-    this.lostBy = by;
-    this.execution?.onLeaseLost(by);
-    this.interrupt(by);
+    this.cutOff(by);
   }
 
   /**
@@ -268,35 +221,62 @@ export class Delivery implements JobContext, StepHost {
    * that has stopped the job, if any.
    */
   lose(stopReason = ""): void {
-    if (this.acknowledged || this.state === "finished" || this.state === "lost") return;
+    if (!this.isHeld) return;
     this.state = "lost";
-    this.lostBy = stopReason
-      ? new CorvoError(`A budget has stopped the job: ${stopReason}`, { code: "aborted", reason: "LEASE_LOST" })
-      : lostLeaseError(this.job, performance.now() - this.fetchedAtMs);
-    this.execution?.onLeaseLost(this.lostBy);
-    this.interrupt(this.lostBy);
-    this.onLost(this);
+    const message = stopReason ? `A budget has stopped the job: ${stopReason}` : leaseLost;
+    this.cutOff(new CorvoError(message, { code: "aborted", reason: "LEASE_LOST" }));
+    this.listener.lost(this);
   }
 
-  get checkpoint(): JobContext["checkpoint"] {
-    return (checkpoint) =>
-      this.track(isPlainObject(checkpoint) ? this.update({ checkpoint }) : this.commitCheckpoint(checkpoint));
+  private get isHeld(): boolean {
+    return (this.state === "ready" || this.state === "running") && !this.acknowledged && !this.execution?.isLeaving;
+  }
+
+  private cutOff(by: CorvoError): void {
+    this.lostBy = by;
+    this.execution?.onLeaseLost();
+    this.interrupt(by);
+  }
+
+  // What the handler reports.
+
+  charge(limit: string, cost: number): void {
+    this.limitReports = withCharge(this.job, this.limitReports ?? [], limit, cost);
+  }
+
+  /** Adds the pause that `outcome.rateLimited` asks for to `limitReports`. */
+  notePause(ending: Ending | undefined): void {
+    if (ending?.kind === "rateLimited" && this.job.flow?.limits.some(({ name }) => name === ending.limit))
+      this.limitReports = withPause(this.limitReports ?? [], ending.limit, ending.pauseMs);
+  }
+
+  checkpoint(checkpoint: unknown): Promise<void> {
+    return this.track(isPlainObject(checkpoint) ? this.update({ checkpoint }) : this.commitCheckpoint(checkpoint));
   }
 
   /** A replay reports nothing, because the job's progress would go backwards. */
-  get progress(): JobContext["progress"] {
-    return (progress) =>
-      (this.execution?.replay.isOver === false || this.execution?.rollback) && currentStep(this) === ""
-        ? Promise.resolve()
-        : this.track(this.update({ progress }));
+  async progress(progress: Record<string, unknown>): Promise<void> {
+    if (this.execution?.isMuted) return;
+    await this.track(this.update({ progress })).catch((thrown) => {
+      if (this.lostBy || this.isWithdrawn || this.hasDroppedProgress) return;
+      this.hasDroppedProgress = true;
+      this.openOutput().log(currentStep(this), "warn", `The job's progress was dropped. ${describe(thrown).error}`);
+    });
   }
 
-  get commit(): JobContext["commit"] {
-    return async (commit) => this.track(this.sendCommit(commit));
+  async commit<Payloads extends readonly unknown[]>(commit: CommitOptions<Payloads>): Promise<Committed> {
+    if (this.execution && (!commit?.keep || commit.jobs?.length)) await this.execution.beforeCommit(!commit?.keep);
+    return this.track(this.sendCommit(commit));
   }
 
-  get usage(): JobContext["usage"] {
-    return async (usage) => this.track(this.sendUsage(usage));
+  usage(usage: Usage): Promise<boolean> {
+    return this.track(this.sendUsage(usage));
+  }
+
+  /** Resolves when the output and the reports so far have been sent, or returns undefined if they already have. */
+  flushReports(): Promise<unknown> | undefined {
+    const flushing = this.output?.flush();
+    return this.reports?.size ? Promise.allSettled([flushing, ...this.reports]) : flushing;
   }
 
   /** Adds a request to `reports`. This also prevents an unhandled rejection if the handler does not await it. */
@@ -308,10 +288,8 @@ export class Delivery implements JobContext, StepHost {
   }
 
   private async sendCommit<Payloads extends readonly unknown[]>(commit: CommitOptions<Payloads>): Promise<Committed> {
-    if (!commit?.keep) this.output?.replay.end();
     if (this.output) await this.output.flush();
     if (this.lostBy) throw this.lostBy;
-    if (!commit?.keep || commit.jobs?.length) this.execution?.checkNotHalted();
     const limits = commit?.keep ? undefined : this.limitReports;
     const committed = await this.backend.client.commit(this.job.id, { ...commit, limits, fence: this.job.fence });
     if (commit?.checkpoint !== undefined) this.hasSavedCheckpoint = true;
@@ -327,9 +305,10 @@ export class Delivery implements JobContext, StepHost {
   private async sendUsage(usage: Usage): Promise<boolean> {
     if (this.lostBy) throw this.lostBy;
     const { id, fence, leaseSeconds } = this.job;
-    const { over, status } = await this.backend.client.reportUsage(id, usage, { fence, leaseSeconds });
-    if (status === "cancel") this.lose(over ? "per-job budget exceeded" : "");
-    if (this.lostBy) throw this.lostBy;
+    const { over, status, stop } = await this.backend.client.reportUsage(id, usage, { fence, leaseSeconds });
+    if (stop) this.askToStop(stop);
+    else if (status === "cancel") this.lose(over ? "per-job budget exceeded" : "");
+    this.throwIfGone();
     return over;
   }
 
@@ -338,8 +317,9 @@ export class Delivery implements JobContext, StepHost {
     try {
       await this.sendCommit({ checkpoint: checkpoint ?? null, keep: true }); // a commit takes `undefined` for "unchanged"
     } catch (thrown) {
-      if (isLeaseLost(thrown)) this.lose();
-      throw this.lostBy ?? thrown;
+      // A heartbeat says whether the lease has ended, or the handler is only asked to stop.
+      if (isLeaseLost(thrown)) await this.update({});
+      throw thrown;
     }
   }
 
@@ -352,29 +332,24 @@ export class Delivery implements JobContext, StepHost {
     const { jobs } = await this.backend.client.beat(new Map([[id, { fence, leaseSeconds, ...update }]]), {});
     if (update.checkpoint) this.hasSavedCheckpoint = true;
     this.renewed(jobs.get(id));
-    if (this.lostBy) throw this.lostBy;
+    this.throwIfGone();
+  }
+
+  private throwIfGone(): void {
+    if (this.lostBy || this.isWithdrawn) throw this.lostBy ?? this.stoppedBy;
   }
 }
 
-/** The server starts counting a time limit before the job arrives, so it can take the job away a little early. */
-const timeLimitMarginMs = 250;
-
-function lostLeaseError({ timeLimitMs }: FetchedJob, heldMs: number): CorvoError {
-  if (timeLimitMs === 0 || heldMs < timeLimitMs - timeLimitMarginMs)
-    return new CorvoError(leaseLost, { code: "aborted", reason: "LEASE_LOST" });
-  const message = `The attempt did not finish within the job's time limit of ${timeLimitMs} ms (timeLimitMs).`;
+function stopError(cause: NonNullable<Delivery["stopCause"]>, limitMs: number | undefined): CorvoError {
+  if (cause !== "time_limit" && cause !== "handler_timeout")
+    return new CorvoError(`The job was ${cause}.`, { code: "aborted", reason: "LEASE_LOST" });
+  const option = cause === "time_limit" ? "timeLimitMs" : "handlerTimeoutMs";
+  const message = `The handler did not finish within its time limit of ${limitMs} ms (${option}).`;
   return new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
-}
-
-/** A step that has failed for good, or was cancelled, would fail in every further attempt too. */
-function failed(thrown: unknown): Verdict {
-  const isFinal = thrown instanceof StepFailed || thrown instanceof JobCancelled;
-  return { call: "fail", thrown, how: isFinal ? { final: true } : {} };
 }
 
 function isPlainObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value) && !("toJSON" in value);
 }
 
-const leaseLost =
-  "This worker no longer holds the job's lease: the job was cancelled, a budget stopped it, or the lease expired.";
+const leaseLost = "This worker no longer holds the job's lease: it has expired, or the job was stopped.";

@@ -2,24 +2,21 @@
 import type { CommitOptions, Committed } from "../client/commit.js";
 import type { Usage } from "../jobs/agent.js";
 import type { FetchedJob } from "../jobs/fetched-job.js";
-import type { Outcome } from "../jobs/outcome.js";
+import type { OutputCalls } from "../jobs/output-calls.js";
 import type { StandardSchema } from "../jobs/schema.js";
-import type { OutputCalls, StepCalls } from "../steps/step-api.js";
+import type { StepCalls } from "../steps/step-api.js";
 
 /**
- * Processes one job. Its return value is stored as the job's result, and a thrown error fails the attempt. Return or
- * throw an `Outcome` to snooze, discard or cancel the job instead.
+ * Processes one job. Its return value is stored as the job's result, and a thrown error fails the attempt. Call an
+ * outcome, such as `outcome.snooze`, to end the attempt in another way.
  */
-export type Handler<Payload, Result> = (
-  payload: Payload,
-  context: JobContext<Payload>,
-) => Promise<Result | Outcome> | Result | Outcome;
+export type Handler<Payload, Result> = (payload: Payload, job: JobContext<Payload>) => Promise<Result> | Result;
 
 /**
- * Turns an error that a handler threw into an outcome, such as `outcome.discard()`. Return undefined to fail the
- * attempt as usual.
+ * Chooses an outcome for an error that a handler or a step's function has thrown, by calling one such as
+ * `outcome.discard()`. If it returns, the attempt fails as usual. It is not asked about a `StepFailed`.
  */
-export type OnError = (error: unknown, context: JobContext) => Outcome | undefined | Promise<Outcome | undefined>;
+export type OnError = (error: unknown, job: JobContext) => unknown;
 
 /** The handler of one queue, with its options. */
 export interface Handling {
@@ -30,12 +27,10 @@ export interface Handling {
   readonly weight: number | undefined;
 }
 
+type JobFields<Payload> = Omit<FetchedJob<Payload>, "restore" | "stepsCursor">;
+
 /** The second argument of a handler: the job's details, its abort signal, and functions that report to the server. */
-export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
-  /** The job's ID. */
-  readonly id: string;
-  /** The job, with its ID, attempt number, tags, flow and last checkpoint. */
-  readonly job: FetchedJob<Payload>;
+export interface JobContext<Payload = unknown> extends JobFields<Payload>, StepCalls, OutputCalls {
   /**
    * The fencing token, a number that increases with every delivery. Store it with your own writes and reject smaller
    * tokens, so that a stalled worker cannot overwrite a newer result.
@@ -44,13 +39,12 @@ export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
   /**
    * Aborted when the handler should stop. Pass it to `fetch` and other slow calls.
    *
-   * `signal.reason` is a `CorvoError`. Its `reason` is `LEASE_LOST` if the job was cancelled or its lease expired,
-   * `TIMEOUT` after the job's `timeLimitMs` or the handler's `handlerTimeoutMs`, or `SHUTDOWN` after the worker's
-   * `shutdownTimeoutMs`. After `SHUTDOWN`, you have 2 seconds to save a checkpoint before the job is released to another
-   * worker. The reason is `INTERRUPTED` when a step has ended the attempt.
+   * `signal.reason` is a `CorvoError`. Its `reason` is `TIMEOUT` after the job's `timeLimitMs` or the handler's
+   * `handlerTimeoutMs`, and a result that you still return then completes the job. It is `LEASE_LOST` if the job was
+   * cancelled, held, retried or deleted, or if its lease has expired. It is `SHUTDOWN` after the worker's
+   * `shutdownTimeoutMs`, and you then have 2 seconds to save a checkpoint before the job is released to another worker.
    *
-   * A suspension does not abort the signal, so that a parallel branch can finish its read and reach its next step. Nor
-   * does a plain cancellation of a job with steps, which reaches the handler as `JobCancelled`.
+   * Neither a suspension nor the cancellation of a workflow aborts the signal, unless the cancellation is forced.
    */
   readonly signal: AbortSignal;
   /**
@@ -59,7 +53,7 @@ export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
    */
   readonly leaseExpiresAt: Date | undefined;
   /**
-   * Saves the handler's state, so that the next attempt can resume from `job.checkpoint`. The value can be any JSON of
+   * Saves the handler's state, so that the next attempt can resume from `job.lastCheckpoint`. The value can be any JSON of
    * up to 256 KiB. Rejects with the reason `LEASE_LOST` if this worker no longer has the job.
    */
   checkpoint(value: unknown): Promise<void>;
@@ -77,7 +71,7 @@ export interface JobContext<Payload = unknown> extends StepCalls, OutputCalls {
   charge(limit: string, cost: number): void;
   /**
    * Publishes the job's progress, such as `{ percent: 40 }`, to the dashboard and to event subscribers. You do not have
-   * to await it. Rejects with the reason `LEASE_LOST` if this worker no longer has the job.
+   * to await it. It never rejects, and a value that cannot be stored is dropped with a warning in the job's log.
    */
   progress(value: Record<string, unknown>): Promise<void>;
   /**

@@ -3,31 +3,40 @@ import type { JobContext } from "./job-context.js";
 
 /**
  * Wraps every handler of a worker, for example for logging or metrics. `next()` runs the remaining middleware and the
- * handler. Return its result, because whatever the middleware returns or throws replaces the handler's result.
+ * handler, and settles with the handler's result or error. An outcome such as `outcome.snooze` is an error too.
  *
- * A handler can throw an outcome. If you catch errors, pass them as the `cause` of `outcome.retry` or `outcome.discard`,
- * which then keep that outcome.
+ * The worker waits for the handler and keeps its result or error, whatever the middleware returns or catches. To
+ * choose another ending, throw an error or call an outcome. Returning without calling `next()` fails the attempt.
  *
- * If the worker's shutdown has interrupted the handler and it throws an error, the middleware's result is ignored.
- *
- * If the job is suspended to wait for a step, `next()` returns undefined and the middleware's result is ignored.
+ * If a workflow leaves the worker, for example to wait, `next()` returns undefined and you cannot choose an ending.
  */
-export type Middleware = (context: JobContext, next: () => Promise<unknown>) => unknown;
+export type Middleware = (job: JobContext, next: () => Promise<unknown>) => unknown;
 
 /** Runs the middleware in order, with the handler innermost. */
 export async function through(
   middleware: readonly Middleware[],
-  context: JobContext,
-  handler: () => unknown,
+  job: JobContext,
+  handler: () => Promise<unknown>,
+  position = 0,
 ): Promise<unknown> {
-  const from = async (position: number): Promise<unknown> => {
-    if (position === middleware.length) return handler();
-    let called = false;
-    return middleware[position](context, () => {
-      if (called) throw new Error("A middleware called next() twice. Call it at most once for each job.");
-      called = true;
-      return from(position + 1);
-    });
+  if (position === middleware.length) return handler();
+  let inner: Promise<unknown> | undefined;
+  let innerEnd: Promise<unknown> | undefined;
+  let isOver = false;
+  const next = () => {
+    if (inner) throw new Error("A middleware called next() twice. Call it once for each job.");
+    // The attempt has failed by now, and an error here would have nobody to catch it.
+    if (isOver) return Promise.resolve();
+    inner = through(middleware, job, handler, position + 1);
+    innerEnd = inner.catch(() => {});
+    return inner;
   };
-  return from(0);
+  try {
+    await middleware[position](job, next);
+  } finally {
+    isOver = true;
+    await innerEnd;
+  }
+  if (inner) return inner;
+  throw new Error("A middleware returned without calling next(). To skip the handler, call outcome.complete().");
 }

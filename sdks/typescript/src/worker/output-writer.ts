@@ -5,11 +5,19 @@ import { OutputKind } from "@corvo/gen/corvo/v1/output_pb.js";
 import { type CorvoError, isLeaseLost } from "../core/errors.js";
 import type { JobOutput, LogLevel } from "../core/job-output.js";
 import { jsonText } from "../core/json.js";
-import { describe } from "../steps/failure.js";
+import { describe } from "../jobs/failure.js";
 import { isServerFull } from "../steps/step-backend.js";
 import type { StepHost } from "../steps/step-host.js";
 import { itemBytesMin, takeBatch, totalBytes } from "../transport/batcher.js";
-import { type Entry, OutputReplay } from "./output-replay.js";
+
+interface Entry {
+  kind: OutputKind;
+  step: string;
+  text: string;
+  dataJson?: string;
+  level?: LogLevel;
+  reset?: boolean;
+}
 
 const entryBytesMax = 64 * 1024;
 /** Text of this length fits into an entry, because a UTF-16 unit takes at most 3 bytes. */
@@ -17,12 +25,13 @@ const textLengthMax = 20_000;
 const bufferBytesMax = 8 * 1024 * 1024;
 
 /** What the output needs to know about its delivery. */
-interface Owner extends Pick<StepHost, "job" | "backend" | "execution" | "acknowledged"> {
+interface Owner extends Pick<StepHost, "job" | "backend"> {
+  readonly execution: { readonly isMuted: boolean } | undefined;
+  readonly acknowledged: boolean;
   readonly state: "ready" | "running" | "finished" | "lost";
 }
 
 export class Output implements JobOutput {
-  readonly replay: OutputReplay;
   private buffer: { entry: Entry; bytes: number }[] = [];
   private bufferBytes = 0;
   private isOverflowing = false;
@@ -36,7 +45,8 @@ export class Output implements JobOutput {
   private hasWarned = false;
 
   constructor(private readonly delivery: Owner) {
-    this.replay = new OutputReplay(delivery, (entry) => this.accept(entry));
+    // A replay does not repeat what the handler has written outside of steps, so it must not reset that either.
+    if (delivery.job.stepsCursor !== "") this.started.add("");
   }
 
   write(step: string, text: string): void {
@@ -85,13 +95,8 @@ export class Output implements JobOutput {
   }
 
   private add(entry: Entry): void {
-    if (entry.step === "") this.replay.add(entry);
-    else this.accept(entry);
-  }
-
-  private accept(entry: Entry): void {
-    const { state, acknowledged, backend } = this.delivery;
-    if (state !== "running" || acknowledged) return;
+    const { state, acknowledged, backend, execution } = this.delivery;
+    if (state !== "running" || acknowledged || (entry.step === "" && execution?.isMuted)) return;
     backend.flushSoon(this);
     if (this.bufferBytes < bufferBytesMax) return this.push(entry);
     const text = "Some output was dropped, because the job wrote it faster than the worker could send it.";
@@ -106,11 +111,9 @@ export class Output implements JobOutput {
       entry.kind === OutputKind.TEXT && last?.entry.kind === entry.kind && last.entry.step === entry.step;
     if (continues && last.bytes + bytes <= entryBytesMax) {
       last.entry.text += entry.text;
-      last.entry.position = entry.position;
       last.bytes += bytes;
     } else {
-      const hasStarted = this.started.has(entry.step) || (entry.step === "" && this.replay.isContinuing);
-      entry.reset = entry.kind !== OutputKind.LOG && !hasStarted;
+      entry.reset = entry.kind !== OutputKind.LOG && !this.started.has(entry.step);
       if (entry.reset) this.started.add(entry.step);
       bytes += itemBytesMin + 3 * entry.step.length;
       this.buffer.push({ entry, bytes });
@@ -127,8 +130,7 @@ export class Output implements JobOutput {
     while (unsent.length > 0) {
       const batch = takeBatch(unsent);
       const entries = batch.map(({ entry }) => entry);
-      const position = entries.findLast((entry) => entry.position)?.position;
-      const chunk = { jobId: job.id, fence: BigInt(job.fence), offset: this.offset, entries, position };
+      const chunk = { jobId: job.id, fence: BigInt(job.fence), offset: this.offset, entries };
       this.offset += entries.length;
       await backend.append(chunk, totalBytes(batch)).catch((error) => this.warn(error));
     }

@@ -5,7 +5,7 @@
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import type { AckBatchItemInit } from "@corvo/gen/corvo/v1/worker_fast.js";
 import { AckOutcome } from "@corvo/gen/corvo/v1/worker_pb.js";
-import { type CorvoError, cancelled, isAboutContent, toCorvoError } from "../core/errors.js";
+import { type CorvoError, cancelled, toCorvoError } from "../core/errors.js";
 import { InFlight } from "../core/in-flight.js";
 import { jitteredMs, pause } from "../core/retry.js";
 import type { AckFields } from "../jobs/agent.js";
@@ -20,6 +20,7 @@ const acksPerFrame = 2_000;
 /** In UTF-16 units. Even at three bytes each, a frame stays below the 1 MiB that nginx accepts by default. */
 const textPerFrame = 256 * 1024;
 const fetchCountMax = 10_000;
+const stopGraceMsMax = 86_400_000;
 /** How long a worker that stops waits for the server to confirm that its long poll is cancelled. */
 const cancelFetchMs = 2_000;
 /**
@@ -39,6 +40,7 @@ function isPermanent({ code, reason, message, retryable, outcomeUnknown }: Corvo
 
 interface Ack {
   readonly delivery: Delivery;
+  readonly fields: AckFields;
   readonly item: AckBatchItemInit;
   readonly textLength: number;
 }
@@ -125,7 +127,7 @@ export class WorkLoop {
     if (delivery.limitReports) item.limits = encodeReports(delivery.limitReports);
     let textLength = fields.resultJson.length + (fields.checkpointJson?.length ?? 0) + (fields.holdReason?.length ?? 0);
     if (fields.artifacts) textLength += JSON.stringify(fields.artifacts).length;
-    this.acks.push({ delivery, item, textLength });
+    this.acks.push({ delivery, fields, item, textLength });
     this.ackTextLength += textLength;
     this.wake();
   }
@@ -175,7 +177,7 @@ export class WorkLoop {
 
   /** Sends one frame and acts on its response. Never rejects. */
   private async send(acks: readonly Ack[], fetches: boolean): Promise<void> {
-    const { workerId, hostname, leaseSeconds, waitMs } = this.worker.options;
+    const { workerId, hostname, leaseSeconds, waitMs, stuckGraceMs } = this.worker.options;
     const frame = new Frame(acks.length > 0 ? { acks: acks.map(({ item }) => item) } : { waitMs: Math.ceil(waitMs) });
     const { request } = frame;
     request.workerId = workerId;
@@ -183,6 +185,7 @@ export class WorkLoop {
       this.queues.fill(request);
       request.hostname = hostname;
       request.leaseDuration = Math.ceil(leaseSeconds);
+      request.stopGraceMs = Math.min(Math.ceil(stuckGraceMs), stopGraceMsMax);
       request.fetchCount = Math.min(this.deliveries.room(), fetchCountMax);
       request.freeSlots = Math.min(this.deliveries.freeSlots, request.fetchCount);
       this.fetching = frame;
@@ -271,26 +274,26 @@ export class WorkLoop {
       this.hasBacklog = false;
       return this.send(acks, false);
     }
-    if (acks.length === 1)
-      return void this.deliveries.fail(acks[0].delivery, `the result was rejected: ${error.message}`, {
-        final: isAboutContent(error),
-      });
+    if (acks.length === 1) return this.afterRejectedResult(acks[0], error.message);
     await this.send(acks.slice(0, acks.length >> 1), false);
     await this.send(acks.slice(acks.length >> 1), false);
+  }
+
+  /** Completes the job without its result, because another attempt would repeat the handler's work. */
+  private afterRejectedResult({ delivery, fields }: Ack, why: string | undefined): void {
+    const resultError = `The server rejected the result: ${why}`;
+    if (fields.resultJson !== "") this.addAck(delivery, { ...fields, resultJson: "", resultError });
+    else void this.deliveries.fail(delivery, resultError, { final: true });
   }
 
   private settle(acks: readonly Ack[], { outcomes, ackErrors }: FrameResponse): void {
     let rejected = 0;
     for (let i = 0; i < acks.length; i++) {
-      const { delivery } = acks[i];
+      const { delivery, fields } = acks[i];
       const outcome = outcomes[i];
       if (outcome === AckOutcome.ACKED || outcome === AckOutcome.CONTINUED || outcome === AckOutcome.HELD)
-        this.deliveries.forget(delivery, { type: "acked", job: delivery.job });
-      else if (outcome === AckOutcome.REFUSED)
-        // Another attempt would repeat the handler's work, and fail in the same way.
-        void this.deliveries.fail(delivery, `the result was rejected: ${ackErrors[rejected++]?.message}`, {
-          final: true,
-        });
+        this.deliveries.forget(delivery, { type: "acked", job: delivery.job, resultError: fields.resultError });
+      else if (outcome === AckOutcome.REFUSED) this.afterRejectedResult(acks[i], ackErrors[rejected++]?.message);
       else if (outcome === AckOutcome.BUDGET_EXCEEDED)
         void this.deliveries.fail(delivery, "the result was rejected: its usage would exceed a budget");
       else this.deliveries.forget(delivery, { type: "ack_refused", job: delivery.job, outcome: AckOutcome[outcome] });

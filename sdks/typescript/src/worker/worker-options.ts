@@ -5,9 +5,8 @@ import type { FailedStatus } from "../client/work-calls.js";
 import type { CorvoError } from "../core/errors.js";
 import { checkedChoice, checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedMs } from "../core/retry.js";
+import { describe } from "../jobs/failure.js";
 import type { FetchedJob, WorkerOrder } from "../jobs/fetched-job.js";
-import { describe } from "../steps/failure.js";
-import { isRolledBack } from "../steps/step-rollback.js";
 import { type HealthAddress, healthAddress } from "./health.js";
 import type { OnError } from "./job-context.js";
 
@@ -47,7 +46,7 @@ export interface WorkerOptions {
    */
   shutdownTimeoutMs?: number;
   /**
-   * How long a handler keeps its slot after its time limit has passed or its job was cancelled, in ms. After that it counts as
+   * How long a handler keeps its slot and its lease after it was asked to stop, for example at its time limit, in ms. After that it counts as
    * stuck: the worker frees the slot and reports the event `stuck`. `/livez` fails while as many handlers are stuck as the
    * worker has slots. A handler that a step has interrupted has the same time to return. Default 30,000.
    */
@@ -104,8 +103,11 @@ const workerOptionNames: OptionNames<WorkerOptions> = {
 export type WorkerEvent =
   /** A handler has started. */
   | { type: "started"; job: FetchedJob }
-  /** The server has stored the job's result. This happens at most once for each delivery. */
-  | { type: "acked"; job: FetchedJob }
+  /**
+   * The server has completed the job. This happens at most once for each delivery. If the handler's result could not be
+   * stored, `resultError` says why.
+   */
+  | { type: "acked"; job: FetchedJob; resultError?: string }
   /** The attempt has failed, and the server has recorded the failure. */
   | { type: "failed"; job: FetchedJob; error: unknown; status: FailedStatus }
   /**
@@ -113,10 +115,12 @@ export type WorkerEvent =
    */
   | { type: "fail_refused"; job: FetchedJob; error: unknown; cause: CorvoError }
   /**
-   * The job was cancelled, its lease expired, or it reached its `timeLimitMs` (then `timedOut` is true). The handler's
-   * signal was aborted with `error`, which also says if a budget has stopped the job.
+   * The handler's signal was aborted with `error`, because a time limit has passed or the job was cancelled, held,
+   * retried or deleted. The worker keeps the lease until the handler ends.
    */
-  | { type: "lease_lost"; job: FetchedJob; timedOut: boolean; error: CorvoError }
+  | { type: "asked_to_stop"; job: FetchedJob; error: CorvoError }
+  /** The lease has ended. The handler's signal was aborted with `error`, which also says if a budget has stopped the job. */
+  | { type: "lease_lost"; job: FetchedJob; error: CorvoError }
   /**
    * The server rejected the result. `outcome` is `NOT_ACTIVE` (the job was cancelled or its lease expired),
    * `STALE_FENCE` (another worker has it) or `NOT_FOUND`.
@@ -128,7 +132,7 @@ export type WorkerEvent =
   | { type: "given_up"; job: FetchedJob }
   /**
    * The job went back to the server: it was prefetched but not started, the worker shut down, or its handler released
-   * it, snoozed it or returned `outcome.rateLimited`.
+   * it, snoozed it or called `outcome.rateLimited`.
    */
   | { type: "released"; job: FetchedJob }
   /** The job has left the worker to wait for a step, such as a sleep, a signal or a child job. */
@@ -208,14 +212,14 @@ export function warnings(
 function warningOf(event: WorkerEvent): string | undefined {
   switch (event.type) {
     case "failed":
-      if (isRolledBack(event.error)) return undefined;
       return `Job ${event.job.id} in queue "${event.job.queue}" failed and is now ${event.status}: ${describe(event.error).error}`;
     case "fail_refused":
     case "release_refused":
       return `Could not report the outcome of job ${event.job.id} to the server: ${event.cause.message}`;
+    case "acked":
+      return event.resultError && `Job ${event.job.id} has completed without its result. ${event.resultError}`;
+    case "asked_to_stop":
     case "lease_lost":
-      if (event.timedOut)
-        return `Job ${event.job.id} in queue "${event.job.queue}" reached its time limit of ${event.job.timeLimitMs} ms, so its attempt fails.`;
       return `The handler of job ${event.job.id} was aborted. ${event.error.message}`;
     case "ack_refused":
       return `The server rejected the result of job ${event.job.id}, because this worker no longer holds its lease (${event.outcome}).`;

@@ -4,9 +4,9 @@ import type { CorvoClient } from "../client/client.js";
 import { checkOptions, type OptionNames } from "../core/option-names.js";
 import { checkedMs } from "../core/retry.js";
 import { checkedLimit, checkedQueue } from "../gen/conversions.js";
+import { describe } from "../jobs/failure.js";
 import type { WorkerFacts, WorkerOrder } from "../jobs/fetched-job.js";
 import type { AnyJob, JobDefinition } from "../jobs/job.js";
-import { describe } from "../steps/failure.js";
 import { sdkName, sdkVersion } from "../transport/transport-options.js";
 import { checkedPattern, Handlers, type QueuePattern } from "./handlers.js";
 import { WorkerCounters } from "./health.js";
@@ -27,12 +27,12 @@ import {
 
 /** The options of `worker.handle`, which apply to one queue. */
 export interface HandlerOptions {
-  /** Turns errors that this handler throws into outcomes. If it returns undefined, the worker's `onError` is asked. */
+  /** Turns errors that this handler throws into outcomes. If it chooses none, the worker's `onError` is asked. */
   onError?: OnError;
   /**
-   * The time limit for one attempt, in ms. After it, the context's signal is aborted with the reason `TIMEOUT` and the
-   * attempt fails. The handler keeps its slot until it returns, or for at most the worker's `stuckGraceMs`. Default: no
-   * limit.
+   * The time limit for one attempt, in ms. After it, `job.signal` is aborted with the reason `TIMEOUT`. The worker keeps
+   * the lease and reports whatever the handler then does. If the handler is still running after the worker's
+   * `stuckGraceMs`, the attempt fails. Default: no limit.
    */
   handlerTimeoutMs?: number;
   /**
@@ -97,7 +97,7 @@ export class Worker {
 
   /**
    * Sets the handler for a job definition or a queue's name. The handler's return value becomes the job's result, and a
-   * thrown error fails the attempt. It can also return or throw an outcome, such as `outcome.snooze`.
+   * thrown error fails the attempt. It can also call an outcome, such as `outcome.snooze`.
    *
    * With `{ pattern: "thumbnails.*" }`, the handler gets the jobs of every matching queue that has no handler of its own
    * in this worker. If several patterns match, the longest applies.
@@ -125,7 +125,10 @@ export class Worker {
     this.handlings.add(queue, {
       handler: handler as Handler<unknown, unknown>,
       schema: typeof job === "string" || "pattern" in job ? undefined : job.schema,
-      onError: async (error, context) => (await onError?.(error, context)) ?? this.options.onError?.(error, context),
+      onError: async (error, context) => {
+        await onError?.(error, context);
+        await this.options.onError?.(error, context);
+      },
       timeoutMs,
       weight,
     });

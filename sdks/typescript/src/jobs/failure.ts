@@ -1,6 +1,5 @@
 // Turns whatever a handler threw into the message and stack trace that the server stores.
 import { inspect, types } from "node:util";
-import { JobCancelled, StepFailed } from "./step-api.js";
 
 /** The server truncates longer text. */
 const textLengthMax = 64 * 1024;
@@ -19,8 +18,6 @@ export function describe(thrown: unknown): { error: string; backtrace: string } 
 }
 
 function shownAs(thrown: unknown): string {
-  // Its message already says what its fields would add.
-  if (thrown instanceof StepFailed || thrown instanceof JobCancelled) return String(thrown.stack);
   try {
     return inspect(thrown);
   } catch {

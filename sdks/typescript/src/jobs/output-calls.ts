@@ -2,7 +2,21 @@
 import type { HasOutput, LogLevel } from "../core/job-output.js";
 import { currentStep } from "../core/job-scope.js";
 import { describe } from "./failure.js";
-import type { OutputCalls } from "./step-api.js";
+
+/** Writes to a job's output, which `client.output`, the dashboard and browsers can follow. Output never fails a job. */
+export interface OutputCalls {
+  /**
+   * Appends text, such as a model's tokens. A step's first call replaces what its earlier attempts have written, even if
+   * `text` is empty.
+   */
+  write(text: string): void;
+  /** Appends a value of up to 64 KiB as JSON. A value that cannot be stored is replaced by a warning in the job's log. */
+  data(value: unknown): void;
+  /** Appends a log line at the level `info`. Use `log.debug`, `log.warn` or `log.error` for the other levels. */
+  readonly log: LogFunction & Readonly<Record<LogLevel, LogFunction>>;
+}
+
+type LogFunction = (message: string, fields?: Record<string, unknown>) => void;
 
 /** The output calls of a handler or a step. They are getters, so that you can destructure them and unused calls are free. */
 export class OutputWriter implements OutputCalls {
