@@ -1,8 +1,18 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { adminKey, DevCluster, DevServer, runnerKey } from "./dev-servers.js";
+import type { Patch } from "./plants.js";
 import type { Weather } from "./proxy.js";
 
 export const dayMs = 86_400_000;
+
+interface BedOptions {
+  nodes: number;
+  shards: number;
+  /** Further flags of `corvo dev`. */
+  flags?: string[];
+  /** A bug that the servers have. */
+  patch?: Patch;
+}
 
 /** The servers of a run, with a virtual clock and authentication, behind a network that can fail. */
 export class Bed {
@@ -23,8 +33,8 @@ export class Bed {
    * Starts a single server, or a cluster if `nodes` is more than 1. With one shard, the cases run in the namespace
    * `default`. With several, they run in another namespace, which is stored in the last shard.
    */
-  static async start({ nodes, shards, flags }: { nodes: number; shards: number; flags?: string[] }): Promise<Bed> {
-    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.create(shards, flags))));
+  static async start({ nodes, shards, flags, patch }: BedOptions): Promise<Bed> {
+    const bed = new Bed(await Promise.all(Array.from({ length: nodes }, () => DevServer.create(shards, flags, patch))));
     try {
       await (bed.cluster ?? bed.servers[0]).start();
       await bed.setKey({ name: "runner", key: runnerKey, role: "admin", namespace: "default" });

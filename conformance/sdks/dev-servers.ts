@@ -7,6 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { freePort } from "../../packages/bench/src/free-port.js";
 import { corvo } from "../../server/test/process.js";
 import { smallFilesEnv } from "../../server/test/small-files.js";
+import { patchArguments } from "./load-patched.mjs";
+import type { Patch } from "./plants.js";
 import { FaultyProxy } from "./proxy.js";
 
 /** The key of each client for which a case names no other. It is an admin of the namespace in which the cases run. */
@@ -25,11 +27,12 @@ export class DevServer {
   private constructor(
     readonly shards: number,
     private readonly fixedFlags: readonly string[],
+    private readonly patch: Patch | undefined,
   ) {}
 
   /** Returns a server whose proxy listens, but whose process has not been started. */
-  static async create(shards: number, fixedFlags: readonly string[] = []): Promise<DevServer> {
-    const server = new DevServer(shards, fixedFlags);
+  static async create(shards: number, fixedFlags: readonly string[] = [], patch?: Patch): Promise<DevServer> {
+    const server = new DevServer(shards, fixedFlags, patch);
     server.net = await FaultyProxy.listen(() => server.port);
     return server;
   }
@@ -46,7 +49,10 @@ export class DevServer {
   async start(): Promise<void> {
     const args = [corvo, "dev", "--virtual-clock", "-o", "json", "--raft-shards", String(this.shards), ...this.flags];
     const env = { ...process.env, ...smallFilesEnv };
-    const child = spawn(process.execPath, [...args, ...this.fixedFlags], { env, stdio: ["ignore", "pipe", "inherit"] });
+    const child = spawn(process.execPath, [...patchArguments(this.patch), ...args, ...this.fixedFlags], {
+      env,
+      stdio: ["ignore", "pipe", "inherit"],
+    });
     this.child = child;
     const line = await new Promise<string>((resolve, reject) => {
       createInterface({ input: child.stdout }).once("line", resolve);

@@ -1,11 +1,12 @@
+// Bugs that a test plants in the product to show that it would notice them. Each is a patch of a source file, which is applied to
+// a temporary copy. The bugs of durable steps are in `random/plants.ts`.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { transformSync } from "esbuild";
 
-/** A bug in the code of an SDK, which the cases must notice. */
-export interface Plant {
-  sdk: string;
+export interface Bug {
   /** From the root of the repository. */
   file: string;
   /** Text that the file has exactly once, and what replaces it. */
@@ -13,6 +14,11 @@ export interface Plant {
   wrong: string;
   /** A second replacement, for code that would sometimes hide the bug. */
   also?: { right: string; wrong: string };
+}
+
+/** A bug in the code of an SDK, which the cases must notice. */
+export interface Plant extends Bug {
+  sdk: string;
   /** The name of a case that fails with the bug, and how it fails. */
   noticedBy: string;
   why: RegExp;
@@ -38,12 +44,11 @@ export const plants: Readonly<Record<string, Plant>> = {
   },
   "ack-without-fence": {
     sdk: "typescript",
-    // The bundle is what Node loads. The line comes from `src/work-loop.ts`.
-    file: "sdks/typescript/dist/index.mjs",
+    file: "sdks/typescript/src/worker/work-loop.ts",
     right: "jobId: job.id, fence: job.fence,",
     wrong: "jobId: job.id,",
     // On a slow machine, the worker would notice its lost lease in time and send no acknowledgement at all.
-    also: { right: "!keeper.holdsJobSince(", wrong: "true || !keeper.holdsJobSince(" },
+    also: { right: "watchLeases(this.worker, this.ended.signal)", wrong: "Promise.resolve()" },
     noticedBy: "workers: a late return does not end the lease of another worker with the same ID",
     why: /job: \.state is "completed", not "active"/,
   },
@@ -57,7 +62,7 @@ export interface Patch {
 }
 
 /** Writes the file with the bug into a temporary folder. The checkout does not change. */
-export function writePatch({ file, also, ...bug }: Pick<Plant, "file" | "right" | "wrong" | "also">): Patch {
+export function writePatch({ file, also, ...bug }: Bug): Patch {
   const original = fileURLToPath(new URL(`../../${file}`, import.meta.url));
   let text = readFileSync(original, "utf8");
   for (const { right, wrong } of also ? [bug, also] : [bug]) {
@@ -68,8 +73,13 @@ export function writePatch({ file, also, ...bug }: Pick<Plant, "file" | "right" 
   }
   const folder = mkdtempSync(join(tmpdir(), "corvo-plant-"));
   const patched = join(folder, basename(file));
-  writeFileSync(patched, text);
-  return { original, patched, folder };
+  const isCompiled = file.endsWith(".ts");
+  writeFileSync(patched, isCompiled ? transformSync(text, { loader: "ts", target: "es2023" }).code : text);
+  return {
+    original: isCompiled ? original.replace(/\/src\/(?!.*\/src\/)(.*)\.ts$/, "/dist/$1.js") : original,
+    patched,
+    folder,
+  };
 }
 
 export function removePatch({ folder }: Patch): void {

@@ -43,8 +43,8 @@ export const suites = {
     browser: true,
   },
   programs: {
-    about: "generated workflows in each SDK and its test helper, which are interrupted and compared with a model",
-    files: /^conformance\/sdks\/differential\//,
+    about: "2,000 random workflows in each SDK through crashes, cancellations and faulty deploys, and planted bugs",
+    files: /^conformance\/sdks\/random\//,
     stage: 4,
     longOnly: true,
   },

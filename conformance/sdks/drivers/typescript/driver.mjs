@@ -1,6 +1,7 @@
 import { renameSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { buildSync } from "esbuild";
+import { patchArguments } from "../../load-patched.mjs";
 
 const program = fileURLToPath(new URL("../../../../node_modules/.cache/corvo-sdks/driver.mjs", import.meta.url));
 
@@ -10,12 +11,5 @@ export async function prepare(patch) {
   const entryPoints = [fileURLToPath(new URL("main.ts", import.meta.url))];
   buildSync({ entryPoints, outfile, bundle: true, packages: "external", format: "esm", target: "node20" });
   renameSync(outfile, program); // so that no other test runs a partly written file
-  const hook = patch ? ["--import", registration(patch)] : [];
-  return { command: process.execPath, args: [...hook, program] };
-}
-
-/** A module that registers `load-patched.mjs`. */
-function registration(data) {
-  const args = JSON.stringify([new URL("load-patched.mjs", import.meta.url), { data }]);
-  return `data:text/javascript,${encodeURIComponent(`import { register } from "node:module"; register(...${args});`)}`;
+  return { command: process.execPath, args: [...patchArguments(patch), program] };
 }

@@ -1,0 +1,1 @@
+export function patchArguments(patch: { original: string; patched: string } | undefined): string[];
