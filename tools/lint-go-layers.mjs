@@ -12,6 +12,7 @@ const layers = [
   ["internal/jobs"],
   ["internal/enqueue"],
   ["internal/worker"],
+  ["internal/steps"],
   ["."],
   ["admin", "outbox"],
   ["corvotest"],

@@ -8,15 +8,18 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"sync/atomic"
+	"strings"
+	"sync"
 	"time"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/steps"
 	"corvo.dev/corvo/internal/worker"
+	"google.golang.org/protobuf/proto"
 )
 
-// attempt is the [worker.Attempt] of a delivery. It keeps these methods out of the public type.
+// attempt is the [worker.Attempt] and the [steps.Host] of a delivery. It keeps their methods out of the public type.
 type attempt struct{ *Delivery }
 
 // acceptFor returns the function that creates the deliveries for a handler, which is nil for a queue without one.
@@ -28,42 +31,49 @@ func (w *Worker) acceptFor(h *handler) worker.Accept {
 	}
 }
 
-var errGoexit = errors.New("the handler called runtime.Goexit instead of returning")
-
 func (a attempt) Run(ctx context.Context) {
 	w, d, startedAt := a.worker, a.Delivery, time.Now()
 	w.emit(WorkerEvent{Type: EventStarted, Job: d})
 	if d.handler != nil && d.handler.timeout > 0 {
-		defer time.AfterFunc(d.handler.timeout, a.expire).Stop()
+		defer time.AfterFunc(d.handler.timeout, func() { a.askToStop(timeoutError("the handler", d.handler.timeout)) }).Stop()
 	}
-	if d.TimeLimit > 0 { // the server fails the attempt itself, so the worker reports nothing
-		defer time.AfterFunc(d.TimeLimit-startedAt.Sub(d.leased.FetchedAt), a.Lose).Stop()
+	if d.TimeLimit > 0 { // the server asks too, but only in the response to a heartbeat
+		defer time.AfterFunc(d.TimeLimit-startedAt.Sub(d.leased.FetchedAt), func() { a.askToStop(d.timeLimitError()) }).Stop()
 	}
-	err := errGoexit
+	err := steps.ErrGoexit
 	defer func() { // also runs after runtime.Goexit
-		ack, o := endingOf(d, err)
-		d.endContext(o)
-		w.inner.Returned(&d.leased, d.report(ack, o), time.Since(startedAt), err == errGoexit)
+		ack, o := endingOf(d, d.afterHandler(err))
+		d.leased.Cancel(nil)
+		w.inner.Returned(&d.leased, d.report(ack, o), time.Since(startedAt), err == steps.ErrGoexit)
 	}()
 	err = w.execute(ctx, d)
 }
 
 func (a attempt) IsAcknowledged() bool { return a.isAcknowledged() }
-func (a attempt) Lose()                { a.worker.lose(a.Delivery) }
 
 func (a attempt) Renewed(said *corvov1.HeartbeatJobResponse) {
 	result := heartbeatResultOf(said)
 	a.renewed(result)
-	if result.Lost {
+	switch e := a.execution.Load(); {
+	case result.Stop == stopAtTimeLimit:
+		a.askToStop(a.timeLimitError())
+	case result.Stop != "":
+		a.askToStop(&Error{Reason: LeaseLost, Code: "aborted", Message: "the job was " + result.Stop})
+	case result.Lost:
 		a.Lose()
-	} else if e := a.currentExecution(); e != nil {
-		e.refresh(said.StepsCursor)
+	case e != nil:
+		e.Notice(said.StepsCursor)
 	}
 }
 
-func (a attempt) expire() {
-	reason := handlerTimeout(a.handler.timeout)
-	a.worker.abandon(a.Delivery, reason, reason)
+// askToStop cancels the handler's context. The job keeps its lease, and what the handler returns in time is reported as usual.
+func (a attempt) askToStop(reason *Error) {
+	w := a.worker
+	if !w.inner.AskToStop(&a.leased) || !a.end(reason) {
+		return
+	}
+	w.inner.WatchStuck(&a.leased, reason)
+	w.emit(WorkerEvent{Type: EventAskedToStop, Job: a.Delivery, Err: reason})
 }
 
 func (a attempt) GiveUp() {
@@ -73,85 +83,233 @@ func (a attempt) GiveUp() {
 
 func (a attempt) CutOff() worker.Ending { return a.report(endingOf(a.Delivery, a.shutdownOutcome())) }
 
+func (a attempt) Abandon() worker.Ending {
+	var err error
+	if reason := a.interruption(); reason != nil {
+		err = a.worker.applyOnError(a.Delivery, reason)
+	} else {
+		_, err = a.haltOfSteps()
+	}
+	a.forfeit(leaseLost())
+	return a.report(endingOf(a.Delivery, err))
+}
+
 func (a attempt) ReleaseUnstarted() {
 	a.worker.release(a.Delivery, &outcome{kind: outcomeRelease, isUnstarted: true})
 }
 
-// FailResult fails an attempt whose result the server has rejected. An invalid result ends the job, because another attempt
-// would repeat the handler's work and fail in the same way.
-func (a attempt) FailResult(why string, isInvalid bool) {
-	err := errors.New("the result was rejected: " + why)
-	if isInvalid {
-		err = Discard(err)
-	}
-	a.worker.fail(a.Delivery, outcomeOf(err))
-}
-
-// abandon cancels a handler that is still running, and finishes its attempt as if it had returned err.
-func (w *Worker) abandon(d *Delivery, reason *Error, err error) {
-	if w.inner.Detach(&d.leased) {
-		d.end(reason)
-		w.inner.WatchStuck(&d.leased, reason)
-		w.inner.Settle(&d.leased, d.report(endingOf(d, w.applyOnError(d, err))))
-	}
-}
-
-// lose stops the work on a job that no longer belongs to this worker. If the job has finished, the report of its outcome
-// finds that out by itself.
-func (w *Worker) lose(d *Delivery) { w.loseBecause(d, d.lossReason()) }
-
-func (w *Worker) loseBecause(d *Delivery, reason *Error) {
-	if d.isAcknowledged() || !w.inner.Drop(&d.leased) {
+// FailResult deals with an acknowledgement that the server has rejected. The work is done, so it first tries without the result.
+func (a attempt) FailResult(ack *corvov1.AckBatchItem, why string, isInvalid bool) {
+	o := &outcome{kind: outcomeFail, cause: errors.New("the result was rejected: " + why)}
+	if isInvalid && (ack.ResultJson != "" || len(ack.Artifacts) > 0) {
+		ack = proto.CloneOf(ack)
+		ack.ResultJson, ack.Artifacts, ack.ResultError = "", nil, fit(why)
+		a.warnOfResult(why)
+		a.worker.inner.Settle(&a.leased, worker.Ending{Ack: ack})
 		return
 	}
-	event := WorkerEvent{Type: EventLeaseLost, Job: d, Err: reason}
-	if e := d.currentExecution(); e != nil && e.mayBeSuspended.Load() {
-		event = WorkerEvent{Type: EventSuspended, Job: d}
+	if isInvalid { // another attempt would repeat the handler's work and fail in the same way
+		o.kind = outcomeBroken
 	}
-	d.end(reason)
-	w.inner.WatchStuck(&d.leased, reason)
-	w.inner.Forget(&d.leased)
-	w.emit(event)
+	a.worker.fail(a.Delivery, o)
 }
 
-// callHandler calls the handler with its middleware, and maps its error to an outcome. stepCaller looks for its name.
+// Lose stops the work on a job that no longer belongs to this worker. If the job has finished, the report of its outcome
+// finds that out by itself.
+func (a attempt) Lose() { a.loseBecause(leaseLost()) }
+
+func (a attempt) loseBecause(reason *Error) {
+	if e := a.execution.Load(); a.isAcknowledged() || (e != nil && e.IsEndingLease()) {
+		return
+	}
+	if a.worker.inner.Drop(&a.leased) {
+		a.forfeit(reason)
+		a.worker.inner.WatchStuck(&a.leased, reason)
+		a.leave(WorkerEvent{Type: EventLeaseLost, Err: reason})
+	}
+}
+
+// forfeit cancels the handler of a job whose lease is over, and makes its further reports fail.
+func (d *Delivery) forfeit(reason *Error) {
+	d.mu.Lock()
+	d.lostBy = reason
+	d.mu.Unlock()
+	if e := d.execution.Load(); e != nil {
+		e.Lose()
+	}
+	d.end(reason)
+}
+
+// leave forgets a job that has nothing more to report, and says why.
+func (a attempt) leave(event WorkerEvent) {
+	event.Job = a.Delivery
+	a.worker.inner.Forget(&a.leased)
+	a.worker.emit(event)
+}
+
+func (a attempt) Suspended() {
+	if a.worker.inner.Drop(&a.leased) {
+		a.leave(WorkerEvent{Type: EventSuspended})
+	}
+}
+
+func (a attempt) Parked(mistake error) {
+	if a.worker.inner.Drop(&a.leased) {
+		a.leave(WorkerEvent{Type: EventFailed, Err: mistake, State: StateParked})
+	}
+}
+
+func (a attempt) Unwinding()                      { a.worker.inner.WatchStuck(&a.leased, ErrInterrupted) }
+func (a attempt) FlushOutput(ctx context.Context) { a.leased.FlushOutput(ctx) }
+
+func (a attempt) LimitReports() []*corvov1.LimitReport {
+	reports, _ := encodeLimitReports(a.limitReports(completed)) // Charge has checked them
+	return reports
+}
+
+// execute calls a job's handler, after reading its steps if it has any.
+func (w *Worker) execute(ctx context.Context, d *Delivery) error {
+	if d.TimeLimit > 0 || (d.handler != nil && d.handler.timeout > 0) {
+		ctx = timedContext{ctx}
+	}
+	d.handlerContext = ctx
+	if d.stepsCursor != "" && !d.addExecution().Start() {
+		return ErrInterrupted
+	}
+	return w.callHandler(context.WithValue(ctx, scopeKey{}, &scope{job: d}), d)
+}
+
+func (d *Delivery) addExecution() *steps.Execution {
+	e := d.worker.steps.NewExecution(steps.Job{
+		ID: d.ID, Fence: d.Fence, Cursor: d.stepsCursor, Context: d.handlerContext, Cancel: d.leased.Cancel, Host: attempt{d},
+	})
+	d.execution.Store(e)
+	return e
+}
+
+// ensureExecution returns the execution for a step's call. A job without records gets one at its first call.
+func (d *Delivery) ensureExecution(step string) (*steps.Execution, error) {
+	d.mu.Lock()
+	e := d.execution.Load()
+	isNew := e == nil && !d.hasReturned && !d.isTrial
+	if isNew {
+		e = d.addExecution()
+	} else if d.isTrial {
+		d.needsServer = fmt.Errorf("corvotest: the handler has called the step %q, and steps need a server; run it with corvotest.Start", step)
+	}
+	needsServer := d.needsServer
+	d.mu.Unlock()
+	if e == nil {
+		return nil, cmp.Or(needsServer, fmt.Errorf("corvo: step %q was called after its handler had returned; use corvo.All instead of goroutines", step))
+	}
+	if isNew {
+		e.Start()
+	}
+	return e, nil
+}
+
+// afterHandler waits until the job's steps are recorded, and returns the error with which the attempt ends.
+func (d *Delivery) afterHandler(returned error) error {
+	d.mu.Lock()
+	d.hasReturned = true
+	d.mu.Unlock()
+	e := d.execution.Load()
+	if e == nil {
+		return returned
+	}
+	e.End(returned)
+	if hasHalted, err := d.haltOfSteps(); hasHalted {
+		return err
+	}
+	return returned
+}
+
+// haltOfSteps returns how the attempt ends if its execution has stopped, whatever the handler returns.
+func (d *Delivery) haltOfSteps() (hasHalted bool, _ error) {
+	hasRun, halt := d.execution.Load().Halt()
+	switch {
+	case halt != ErrInterrupted:
+		return halt != nil, halt
+	case d.endedBy(Timeout) && !hasRun: // a release would run into the same limit for ever
+		return true, d.interruption()
+	}
+	return true, Release()
+}
+
+// callHandler calls the handler with its middleware, and maps its error to an outcome.
 func (w *Worker) callHandler(ctx context.Context, d *Delivery) error {
-	h := d.handler
-	if h == nil {
+	if d.handler == nil {
 		return fmt.Errorf("this worker has no handler for queue %q; add one with corvo.Handle", d.Queue)
 	}
-	var isCutOff atomic.Bool
+	if len(w.middleware) == 0 {
+		return w.applyOnError(d, recoverPanic(func() error { return withTimeoutCause(ctx, d.handler.do(ctx, d)) }))
+	}
+	kept := &keptHandler{do: d.handler.do, err: errHandlerSkipped}
 	err := recoverPanic(func() error {
-		do := func(ctx context.Context, d *Delivery) (err error) {
-			err = errGoexit // stays if the handler panics
-			defer func() { isCutOff.Store(d.endedBy(Shutdown) && isPlainError(err)) }()
-			return h.do(ctx, d)
-		}
-		if d.currentRollback() != nil {
-			do = withRollback(do)
-		}
+		do := kept.call
 		for i := len(w.middleware) - 1; i >= 0; i-- {
 			do = w.middleware[i](do)
 		}
 		return do(ctx, d)
 	})
-	if isCutOff.Load() { // middleware has seen the error, but cannot replace it
+	own := kept.await()
+	if d.endedBy(Shutdown) && own != errHandlerSkipped && isPlainError(own) { // middleware has seen the error, but cannot replace it
 		return shuttingDown()
 	}
-	return w.applyOnError(d, err)
+	return w.applyOnError(d, cmp.Or(err, own))
 }
 
-// isPlainError reports whether err is an error that leaves open what happens to the job.
-func isPlainError(err error) bool {
-	return err != nil && !errors.As(err, new(*outcome)) && !errors.Is(err, ErrSuspended)
+// keptHandler remembers how a handler has ended, so that middleware cannot drop that by accident.
+type keptHandler struct {
+	do HandlerFunc
+
+	mu     sync.Mutex // is held while the handler runs
+	err    error
+	isOver bool
+}
+
+var (
+	errHandlerSkipped = errors.New("middleware has returned nil without calling the handler; to skip a job, return corvo.Cancel")
+	errHandlerLeft    = errors.New("the handler has panicked, and middleware has dropped the panic")
+)
+
+func (k *keptHandler) call(ctx context.Context, d *Delivery) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.isOver {
+		return errors.New("corvo: middleware has called the handler after returning, so the handler did not run")
+	}
+	k.err = errHandlerLeft
+	err := k.do(ctx, d)
+	k.err = recoverPanic(func() error { return withTimeoutCause(ctx, err) })
+	return k.err
+}
+
+// await waits for a handler that middleware has left running, and returns the error of its latest call.
+func (k *keptHandler) await() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.isOver = true
+	return k.err
+}
+
+// withTimeoutCause makes the error of code that has run into a time limit name that limit.
+func withTimeoutCause(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	if cause := context.Cause(ctx); errors.Is(cause, Timeout) && isPlainError(err) && !errors.Is(err, cause) {
+		return fmt.Errorf("%w: %w", cause, err)
+	}
+	return err
 }
 
 // applyOnError lets the functions of [WithOnError] turn an error into an outcome, unless a shutdown may have caused it.
 func (w *Worker) applyOnError(d *Delivery, err error) error {
-	if !isPlainError(err) || isRecordedFailure(err) || d.endedBy(Shutdown) {
+	if !isPlainError(err) || d.endedBy(Shutdown) {
 		return err
 	}
-	for _, onError := range []func(error) error{d.handler.onError, w.o.onError} {
+	for _, onError := range []func(error) error{cmp.Or(d.handler, new(handler)).onError, w.o.onError} {
 		if onError != nil {
 			if mapped := recoverPanic(func() error { return onError(err) }); mapped != nil {
 				return mapped
@@ -185,13 +343,15 @@ func readable(err error) (safe error) {
 	return err
 }
 
-func handlerTimeout(limit time.Duration) *Error {
-	message := fmt.Sprintf("the handler did not finish within its time limit of %v", limit)
+func timeoutError(what string, limit time.Duration) *Error {
+	message := fmt.Sprintf("%s did not finish within its time limit of %v", what, limit)
 	return core.CausedBy(context.DeadlineExceeded, Error{Reason: Timeout, Code: "deadline_exceeded", Message: message})
 }
 
+func (d *Delivery) timeLimitError() *Error { return timeoutError("the job", d.TimeLimit) }
+
 // timedContext is the context of a handler with a time limit. It reports no deadline, because a deadline would replace the
-// timeouts of the client's calls, and steps that wait reject it.
+// timeouts of the client's calls, and steps reject it.
 type timedContext struct{ context.Context }
 
 func (c timedContext) Err() error {
@@ -213,7 +373,7 @@ func endingOf(d *Delivery, err error) (*corvov1.AckBatchItem, *outcome) {
 	case outcomeComplete, outcomeContinue, outcomeHold:
 		ack, err := ackOf(d, o)
 		if err != nil { // another attempt would repeat the handler's work and fail in the same way
-			return nil, &outcome{kind: outcomeDiscard, cause: err}
+			return nil, &outcome{kind: outcomeBroken, cause: err}
 		}
 		return ack, nil
 	case outcomeFail:
@@ -227,12 +387,12 @@ func endingOf(d *Delivery, err error) (*corvov1.AckBatchItem, *outcome) {
 // shutdownOutcome releases a job whose handler the shutdown has cut off. A job with a single attempt becomes dead instead
 // if it would have to start from the beginning.
 func (d *Delivery) shutdownOutcome() *outcome {
-	if d.MaxAttempts > 1 || d.checkpoint != "" || d.stepsCursor != "" || d.hasSavedCheckpoint.Load() || d.currentExecution() != nil {
+	if d.MaxAttempts > 1 || d.checkpoint != "" || d.stepsCursor != "" || d.hasSavedCheckpoint.Load() || d.execution.Load() != nil {
 		return &outcome{kind: outcomeRelease}
 	}
 	const message = "the worker shut down before the handler finished, and a job with a single attempt is not started again; " +
 		"raise WithShutdownTimeout or WithMaxAttempts"
-	return &outcome{kind: outcomeDiscard, cause: &Error{Reason: Shutdown, Code: "aborted", Message: message}}
+	return &outcome{kind: outcomeBroken, cause: &Error{Reason: Shutdown, Code: "aborted", Message: message}}
 }
 
 // report returns how the worker tells the server of an ending.
@@ -243,10 +403,7 @@ func (d *Delivery) report(ack *corvov1.AckBatchItem, o *outcome) worker.Ending {
 	return worker.Ending{Report: func() {
 		switch w := d.worker; {
 		case o == nil:
-			w.inner.Forget(&d.leased)
-			w.emit(WorkerEvent{Type: EventAcked, Job: d})
-		case o.kind == outcomeSuspend:
-			w.suspend(d, o)
+			attempt{d}.leave(WorkerEvent{Type: EventAcked})
 		case o.isFailure():
 			w.fail(d, o)
 		default:
@@ -258,26 +415,30 @@ func (d *Delivery) report(ack *corvov1.AckBatchItem, o *outcome) worker.Ending {
 // ackOf returns the acknowledgement of a completed job or a finished iteration.
 func ackOf(d *Delivery, o *outcome) (item *corvov1.AckBatchItem, err error) {
 	options := AckOptions{
-		Fence: d.Fence, Result: o.iteration.Result, Checkpoint: o.iteration.Checkpoint, Usage: o.iteration.Usage,
+		Fence: d.Fence, Checkpoint: o.iteration.Checkpoint, Usage: o.iteration.Usage,
 		HoldReason: core.ValidText(o.reason), Limits: d.limitReports(o),
 	}
 	d.mu.Lock()
-	result := d.result
+	result, resultError := d.result, d.resultError
 	if o.kind == outcomeComplete {
 		options.Artifacts, options.ExitChain = d.artifacts, d.exitsChain
 	} else {
 		options.AgentStatus = string(o.kind)
 	}
 	d.mu.Unlock()
-	err = recoverPanic(func() (err error) { // MarshalJSON of a checkpoint or result is the program's code
+	err = recoverPanic(func() (err error) { // MarshalJSON of a checkpoint is the program's code
 		item, err = ackItem(d.ID, options)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	item.ResultJson = cmp.Or(item.ResultJson, result)
-	return item, errors.Join(storable("result", item.ResultJson), storable("checkpoint", item.CheckpointJson))
+	if o.iteration.Result != nil {
+		result, resultError = encodeResult(o.iteration.Result)
+	}
+	d.warnOfResult(resultError)
+	item.ResultJson, item.ResultError = result, resultError
+	return item, storable("checkpoint", item.CheckpointJson)
 }
 
 // storable checks the server's limit for a result or a checkpoint.
@@ -292,7 +453,7 @@ func storable(what, text string) error {
 
 // fail reports a failed attempt, and keeps retrying during an outage.
 func (w *Worker) fail(d *Delivery, o *outcome) {
-	options := FailOptions{Fence: d.Fence, Backtrace: backtrace(o.cause), Final: o.kind == outcomeDiscard, Limits: d.limitReports(o)}
+	options := FailOptions{Fence: d.Fence, Backtrace: backtrace(o.cause), Final: o.isFinal(), Limits: d.limitReports(o)}
 	if o.kind == outcomeRetry {
 		options.RetryAfter = &o.delay
 	}
@@ -300,6 +461,10 @@ func (w *Worker) fail(d *Delivery, o *outcome) {
 	if err != nil { // the delay is out of range
 		options.RetryAfter = nil
 		request, _ = failRequest(d.ID, fmt.Sprintf("%v: %v", err, o), options)
+	}
+	if o.failure != "" {
+		request.Reason = corvov1.FailureReason(corvov1.FailureReason_value["FAILURE_REASON_"+strings.ToUpper(string(o.failure))])
+		request.FailedSteps = failedStepsIn(o.cause)
 	}
 	answer, err := callUntilDone(w.inner.Over, w.client, w.client.rpc.worker.Fail, request)
 	w.inner.Forget(&d.leased)
@@ -321,7 +486,6 @@ func (w *Worker) release(d *Delivery, o *outcome) {
 		w.fail(d, outcomeOf(err))
 		return
 	}
-	request.BetweenSteps = d.isBetweenSteps()
 	_, err = callUntilDone(w.inner.Over, w.client, w.client.rpc.worker.Release, request)
 	w.inner.Forget(&d.leased)
 	if err != nil {
@@ -342,28 +506,29 @@ func (w *Worker) try(ctx context.Context, job *corvov1.FetchBatchJob) worker.Tri
 	if h == nil {
 		return worker.Trial{Err: errors.New(`corvo: the worker has no handler for queue "` + job.Queue + `"`)}
 	}
+	d.isTrial = true
 	ctx, d.leased.Cancel = context.WithCancelCause(ctx)
 	defer d.leased.Cancel(nil)
 	if h.timeout > 0 {
-		defer time.AfterFunc(h.timeout, func() { d.end(handlerTimeout(h.timeout)) }).Stop()
+		defer time.AfterFunc(h.timeout, func() { d.end(timeoutError("the handler", h.timeout)) }).Stop()
 	}
 	if d.TimeLimit > 0 {
-		defer time.AfterFunc(d.TimeLimit, func() { d.end(d.lossReason()) }).Stop()
+		defer time.AfterFunc(d.TimeLimit, func() { d.end(d.timeLimitError()) }).Stop()
 	}
 	err := w.execute(ctx, d)
 	d.leased.CloseOutput()
 	d.leased.FlushOutput(w.inner.Over)
-	if d.endedBy(Timeout) {
-		err = d.lostError()
+	if d.needsServer != nil {
+		return worker.Trial{Err: d.needsServer}
 	}
 	o := d.checkedOutcome(err)
 	if o.kind == outcomeFail {
 		err = o.cause
 	}
-	if o.kind == outcomeSuspend {
-		_ = w.sendSuspension(d, o) // the fake server accepts every suspension
-	}
 	trial := worker.Trial{Outcome: string(o.kind), Err: err, Delay: o.delay, Limit: o.limit}
+	if o.isFinal() {
+		trial.Outcome = string(outcomeDiscard)
+	}
 	for _, report := range d.limitReports(o) {
 		if trial.Charges == nil {
 			trial.Charges = make(map[string]int)

@@ -108,42 +108,21 @@ type Batches struct{ c *Client }
 // Schedules manages schedules, which enqueue jobs at recurring times.
 type Schedules struct{ c *Client }
 
-// RetryJobOptions holds the options of [Client.Retry].
-type RetryJobOptions struct {
-	// AsNew enqueues a finished job's payload and options as a new job, whose steps have new keys and therefore act
-	// again. The old job then points to the new one, and cannot be retried any more. You need the permission
-	// `jobs:approve`.
-	AsNew bool
-
-	// SkipUndo gives up the undo that has parked the job, and continues the rollback. You need the permission
-	// `jobs:approve`.
-	SkipUndo bool
-}
-
 // Retry makes a job ready to run now and restarts its expiry period. A finished or parked job gets all of its
 // attempts back, and a scheduled or retrying job skips its delay. Use `if_state` to say which state you expect.
 // The request fails with `WRONG_STATE` if the job is pending, active or held, and with `ALREADY_EXISTS` if
 // another job now holds the unique key. A job that was rejected is held again.
 //
 // A workflow continues with the same keys and children, and only the steps whose failures ended it run again. If
-// it has completed or has run an undo, you can only retry it with `AsNew`. A finished child or undo job
+// it has completed or has run an undo, you can only retry it with `as_new`. A finished child or undo job
 // continues when you retry its parent.
 //
 // jobID: The ID of the job. You can also identify the job by its key.
-func (c *Client) Retry(ctx context.Context, jobID string, o RetryJobOptions, options ...CallOption) (RetryJobResult, error) {
+func (c *Client) Retry(ctx context.Context, jobID string, options ...CallOption) (RetryJobResult, error) {
 	check, request := new(convert.Check), new(corvov1.RetryJobRequest)
 	request.JobId = jobID
-	request.AsNew = o.AsNew
-	request.SkipUndo = o.SkipUndo
 	response, err := checkedCall(ctx, c, check, c.rpc.job.RetryJob, request, options...)
 	return decodeRetryJobResult(response), err
-}
-
-// CancelJobOptions holds the options of [Client.Cancel].
-type CancelJobOptions struct {
-	// UndoAnyway rolls a workflow back although it has passed a point of no return. You need the permission
-	// `jobs:approve`.
-	UndoAnyway bool
 }
 
 // Cancel cancels an unfinished job. If it is running, its worker is asked to stop the handler. A job that is
@@ -157,10 +136,9 @@ type CancelJobOptions struct {
 // Result: `cancelled`, or `cancelling` if the job's handler has not been notified yet. For a running job without
 // steps, `cancelling` means that the job is already cancelled and its worker has yet to find out. Without
 // `force`, a job with steps stays unfinished until it has rolled back.
-func (c *Client) Cancel(ctx context.Context, jobID string, o CancelJobOptions, options ...CallOption) (CancelStatus, error) {
+func (c *Client) Cancel(ctx context.Context, jobID string, options ...CallOption) (CancelStatus, error) {
 	check, request := new(convert.Check), new(corvov1.CancelJobRequest)
 	request.JobId = jobID
-	request.UndoAnyway = o.UndoAnyway
 	response, err := checkedCall(ctx, c, check, c.rpc.job.CancelJob, request, options...)
 	return CancelStatus(response.GetStatus()), err
 }

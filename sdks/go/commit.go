@@ -74,6 +74,10 @@ type Committed struct {
 // Commit atomically applies a commit to a job that you leased with [Client.Fetch]. Pass the job's Fence; with 0, the commit
 // applies to whichever lease is current. In a handler, use [Delivery.Commit] instead.
 func (c *Client) Commit(ctx context.Context, id string, fence uint64, commit Commit, options ...CallOption) (Committed, error) {
+	return c.commit(ctx, id, fence, commit, "", options...)
+}
+
+func (c *Client) commit(ctx context.Context, id string, fence uint64, commit Commit, resultError string, options ...CallOption) (Committed, error) {
 	item, err := ackItem(id, AckOptions{
 		Result: commit.Result, Checkpoint: commit.Checkpoint, Usage: commit.Usage, ExitChain: commit.ExitChain,
 		AgentStatus: commit.AgentStatus, HoldReason: commit.HoldReason, Limits: commit.Limits,
@@ -101,6 +105,7 @@ func (c *Client) Commit(ctx context.Context, id string, fence uint64, commit Com
 		Jobs:           jobs,
 		Keep:           commit.Keep,
 		ResultJson:     item.ResultJson,
+		ResultError:    resultError,
 		CheckpointJson: item.CheckpointJson,
 		Usage:          item.Usage,
 		StepStatus:     item.StepStatus,

@@ -23,7 +23,7 @@
 // [Discard], [Snooze], [Cancel] or [Release].
 //
 // A handler can record its progress with [Step], and wait without occupying a worker with [Sleep], [WaitFor], [Approval]
-// and [Call].
+// and [Call]. [All] and [Map] run steps in parallel, and [WithUndo] reverses a step if its job gives up.
 //
 // The package [corvo.dev/corvo/admin] manages queues, limits, budgets and access, and searches jobs. The package
 // [corvo.dev/corvo/corvotest] helps you test your code with or without a server.

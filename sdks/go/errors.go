@@ -56,9 +56,11 @@ const (
 
 // These reasons appear in [context.Cause] of a handler's context, or in the error of [Client.Call].
 const (
-	LeaseLost Reason = "LEASE_LOST" // The job was cancelled, or its lease expired.
-	Shutdown  Reason = "SHUTDOWN"   // The worker's shutdown timeout has passed, or a stopping worker has refused to start a step.
+	LeaseLost Reason = "LEASE_LOST" // The job was cancelled, held, retried or deleted, or its lease expired.
+	Shutdown  Reason = "SHUTDOWN"   // The worker's shutdown timeout has passed.
 	JobFailed Reason = "JOB_FAILED" // The job that Client.Call waited for is dead or cancelled.
+	// ResultNotStored says that the job has completed, but its result could not be stored. Do not run it again.
+	ResultNotStored Reason = "RESULT_NOT_STORED"
 )
 
 // Error is the error of a failed call. Test for a [Reason] with errors.Is, or read its fields:

@@ -36,8 +36,8 @@ type handlerOption func(*handler)
 func (set handlerOption) applyToHandler(h *handler) { set(h) }
 
 // WithHandlerTimeout sets the time limit for one attempt. After it, the handler's context is cancelled with the cause
-// [Timeout], and the attempt fails unless [WithOnError] chooses another outcome. The handler keeps its slot until it
-// returns, or for at most [WithStuckGrace]. It panics if d is not positive. Default: no limit.
+// [Timeout]. What the handler then returns still counts, so a result completes the job. If it has not returned after
+// [WithStuckGrace], the attempt fails. It panics if d is not positive. Default: no limit.
 func WithHandlerTimeout(d time.Duration) HandlerOption {
 	if d <= 0 {
 		panic(fmt.Sprintf("corvo: WithHandlerTimeout needs a positive duration, not %v", d))
@@ -73,7 +73,7 @@ func (f OnErrorOption) applyToWorker(o *workerOptions) { o.onError = f }
 // The handler's context is cancelled when the job is cancelled or its lease expires ([LeaseLost]), after
 // [WithHandlerTimeout] or [WithTimeLimit] ([Timeout]), and after [WithShutdownTimeout] ([Shutdown]). context.Cause returns
 // the reason. The context has the values of the context given to [Worker.Run], but is not cancelled with it.
-// A job with durable steps receives a plain cancellation from its steps instead, as a [*CancelledError].
+// Cancelling a job with steps lets its running functions finish, and its next step returns [ErrInterrupted].
 //
 // Handlers share goroutines, so a handler that calls runtime.LockOSThread must unlock the thread before it returns.
 //

@@ -3,9 +3,12 @@ package corvo
 // This file defines the job that a handler receives, with its methods for reporting to the server.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"reflect"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -14,6 +17,7 @@ import (
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/steps"
 	"corvo.dev/corvo/internal/worker"
 )
 
@@ -60,16 +64,21 @@ type Delivery struct {
 	// DueAt is the time for which the job was first planned: its scheduled run, the end of its delay, or else EnqueuedAt. It
 	// stays the same when the job is late, is retried or wakes up.
 	DueAt time.Time
+	// Undoing is the step that this job reverses, if it was enqueued for [WithUndo]. Otherwise it is nil.
+	Undoing *Undoing
 
 	client         *Client
 	checkpoint     string
 	tags           string
 	worker         *Worker         // nil for a job from Client.Fetch
 	stepsCursor    string          // empty if the job had no steps when it was fetched
-	attemptsBefore int             // do not count towards MaxAttempts
 	handlerContext context.Context // is set before the handler starts
 
+	isTrial bool // corvotest.Work runs the job without a server
+
 	hasSavedCheckpoint atomic.Bool
+	execution          atomic.Pointer[steps.Execution] // nil until the job has steps
+	hasOutput          bool                            // outside of steps; the mutex of the job's output guards it
 
 	// These two fields are set for the jobs of a worker.
 	handler *handler
@@ -77,15 +86,16 @@ type Delivery struct {
 
 	mu             sync.Mutex
 	result         string
+	resultError    string // why the result cannot be stored
 	artifacts      []Artifact
 	charges        map[string]int // the sum of the calls of Charge, by limit
 	exitsChain     bool
-	acknowledged   bool // by a commit: nothing is left to report
-	lostBy         *Error
+	acknowledged   bool   // by a commit: nothing is left to report
+	stoppedBy      *Error // is why the worker has cancelled the handler's context
+	lostBy         *Error // is why the worker no longer has the lease
 	leaseExpiresAt time.Time
-	execution      *execution // nil until the job has steps
 	hasReturned    bool
-	refusals       int // steps that were called after the execution had halted
+	needsServer    error // the handler has called a step in a trial
 }
 
 func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
@@ -100,7 +110,7 @@ func newDelivery(c *Client, j *corvov1.FetchBatchJob) *Delivery {
 		Lease: time.Duration(j.LeaseDuration) * time.Second, Agent: convert.DecodeIfSet(j.Agent, decodeAgentPosition), RevisionNote: j.RevisionNote,
 		Flow: convert.DecodeIfSet(j.Flow, decodeFlow), TimeLimit: time.Duration(j.TimeLimitMs) * time.Millisecond,
 		Traceparent: j.Traceparent, client: c, checkpoint: j.CheckpointJson, tags: j.TagsJson,
-		stepsCursor: j.StepsCursor, attemptsBefore: int(j.AttemptsBefore),
+		stepsCursor: j.StepsCursor, Undoing: convert.DecodeIfSet(j.Undoing, decodeUndoing),
 		IdempotencyKey: j.IdempotencyKey, UniqueKey: j.UniqueKey, Batch: convert.DecodeIfSet(j.Batch, decodeJobBatch),
 		EnqueuedAt: enqueuedAt, DueAt: dueAt,
 	}
@@ -133,22 +143,44 @@ func (d *Delivery) LeaseExpiresAt() time.Time {
 	return d.leaseExpiresAt
 }
 
-// SetResult sets the job's result, which is stored when the handler returns nil. It can be up to 256 KiB as JSON. SetResult
-// fails if JSON would lose a part of the value. Returning that error makes the job dead at once, because another attempt would
-// repeat the handler's work and fail in the same way. Without a call, the result is an empty object.
+// SetResult sets the job's result, which is stored when the handler returns nil. Without a call, it is an empty object. If JSON
+// would lose a part of it, or if it exceeds 256 KiB, the job completes without it, and only code that reads it gets an error.
+//
+// SetResult fails only for a function or a channel, or a list of them, because that work has not run. Returning that error
+// fails the job at once.
 func (d *Delivery) SetResult(result any) error {
-	text, err := jsonText("result", result)
-	if err != nil {
-		return Discard(err)
+	if isUnfinishedWork(result) {
+		return &outcome{kind: outcomeBroken, cause: fmt.Errorf("the result is a %T, whose work has not run; set the value that it produces", result)}
 	}
+	text, problem := encodeResult(result)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.result = text
+	d.result, d.resultError = text, problem
 	return nil
 }
 
+func isUnfinishedWork(result any) bool {
+	t := reflect.TypeOf(result)
+	if t != nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array) {
+		t = t.Elem()
+	}
+	return t != nil && (t.Kind() == reflect.Func || t.Kind() == reflect.Chan)
+}
+
+// encodeResult returns the JSON of a job's result, or else why it cannot be stored.
+func encodeResult(result any) (text, problem string) {
+	err := recoverPanic(func() (err error) { // MarshalJSON is the program's code
+		text, err = jsonText("result", result)
+		return cmp.Or(err, storable("result", text))
+	})
+	if err != nil {
+		return "", fit(err.Error())
+	}
+	return text, ""
+}
+
 // AddArtifact attaches a file to the job's result, which is stored when the handler returns nil. A job can have 100
-// artifacts, whose names and URLs can be up to 256 KiB in total. With more, the job is dead.
+// artifacts, whose names and URLs can be up to 256 KiB in total. With more, the job completes without them and its result.
 func (d *Delivery) AddArtifact(name, url string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -171,7 +203,7 @@ func (d *Delivery) Result() json.RawMessage {
 
 // Checkpoint saves the handler's state, so that the next attempt can resume from [Delivery.LastCheckpoint]. The value
 // can be up to 256 KiB as JSON. It fails with [LeaseLost] if this worker no longer has the job. After the context was
-// cancelled with [Shutdown], you can still call it with that context for 2 seconds.
+// cancelled with [Timeout] or [Shutdown], you can still call it with that context for 2 seconds.
 func (d *Delivery) Checkpoint(ctx context.Context, checkpoint any) error {
 	text, err := jsonText("checkpoint", checkpoint)
 	if err != nil {
@@ -191,14 +223,20 @@ func (d *Delivery) Checkpoint(ctx context.Context, checkpoint any) error {
 	return err
 }
 
-// Progress publishes the job's progress to the dashboard and to event subscribers. The value must encode as a JSON
-// object. It fails with [LeaseLost] if this worker no longer has the job.
+// Progress publishes the job's progress to the dashboard and to event subscribers. If the value does not encode as a JSON object
+// or cannot be sent, it is dropped with [EventOutputDropped]. Progress fails only with [LeaseLost], if this worker no longer has the job.
 func (d *Delivery) Progress(ctx context.Context, progress any) error {
-	if d.currentRollback().isCollecting() {
-		return nil
+	err := recoverPanic(func() error { // MarshalJSON is the program's code
+		_, err := d.beat(ctx, Heartbeat{Progress: progress})
+		return err
+	})
+	if err == nil || errors.Is(err, LeaseLost) {
+		return err
 	}
-	_, err := d.beat(ctx, Heartbeat{Progress: progress})
-	return err
+	if d.worker != nil {
+		d.worker.emit(WorkerEvent{Type: EventOutputDropped, Job: d, Err: err})
+	}
+	return nil
 }
 
 // Usage reports the tokens and cost that were used since the last report, and returns true if the job has exceeded a
@@ -213,7 +251,7 @@ func (d *Delivery) beat(ctx context.Context, beat Heartbeat) (HeartbeatResult, e
 	if err := d.lostError(); err != nil {
 		return HeartbeatResult{}, err
 	}
-	ctx, cancel := withShutdownGrace(ctx)
+	ctx, cancel := withStopGrace(ctx)
 	defer cancel()
 	if beat.Progress != nil { // it becomes an entry of the output
 		d.leased.FlushOutput(ctx)
@@ -231,7 +269,7 @@ func (d *Delivery) beat(ctx context.Context, beat Heartbeat) (HeartbeatResult, e
 	if one.Lost && one.OverBudget {
 		return one, d.stopForBudget("per-job budget exceeded")
 	}
-	if one.Lost {
+	if one.Lost && one.Stop != stopAtTimeLimit {
 		return one, leaseLost()
 	}
 	return one, nil
@@ -244,13 +282,10 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 	if err := d.lostError(); err != nil {
 		return Committed{}, err
 	}
-	ctx, cancel := withShutdownGrace(ctx)
+	ctx, cancel := withStopGrace(ctx)
 	defer cancel()
-	if e := d.currentExecution(); e != nil && (!commit.Keep || len(commit.Jobs) > 0) {
-		if e.rollback != nil {
-			return Committed{}, &Error{Reason: WrongState, Code: "failed_precondition", Message: "the job is rolling back, so a commit cannot finish it or add jobs"}
-		}
-		if err := e.haltedWith(); err != nil { // the handler has ignored the error of a step
+	if e := d.execution.Load(); e != nil && (!commit.Keep || len(commit.Jobs) > 0) {
+		if err := e.BeforeCommit(!commit.Keep); err != nil {
 			return Committed{}, err
 		}
 	}
@@ -258,7 +293,17 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 	if !commit.Keep && commit.Limits == nil {
 		commit.Limits = d.limitReports(completed)
 	}
-	committed, err := d.client.Commit(ctx, d.ID, d.Fence, commit)
+	var resultError string
+	if commit.Result != nil && !commit.Keep && !isUnfinishedWork(commit.Result) {
+		var text string
+		if text, resultError = encodeResult(commit.Result); resultError == "" {
+			commit.Result = json.RawMessage(text)
+		} else {
+			commit.Result = nil
+			d.warnOfResult(resultError)
+		}
+	}
+	committed, err := d.client.commit(ctx, d.ID, d.Fence, commit, resultError)
 	if err == nil && commit.Checkpoint != nil {
 		d.hasSavedCheckpoint.Store(true)
 	}
@@ -273,9 +318,15 @@ func (d *Delivery) Commit(ctx context.Context, commit Commit) (Committed, error)
 	return committed, err
 }
 
-// withShutdownGrace lets a handler save a checkpoint although the shutdown has cancelled its context.
-func withShutdownGrace(ctx context.Context) (context.Context, context.CancelFunc) {
-	if errors.Is(context.Cause(ctx), Shutdown) {
+func (d *Delivery) warnOfResult(problem string) {
+	if d.worker != nil && problem != "" {
+		d.worker.emit(WorkerEvent{Type: EventResultDropped, Job: d, Err: errors.New(problem)})
+	}
+}
+
+// withStopGrace lets a handler save a checkpoint although the worker has asked it to stop.
+func withStopGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	if cause := context.Cause(ctx); errors.Is(cause, Shutdown) || errors.Is(cause, Timeout) {
 		return context.WithTimeout(context.WithoutCancel(ctx), worker.GraceTime)
 	}
 	return ctx, func() {}
@@ -284,7 +335,7 @@ func withShutdownGrace(ctx context.Context) (context.Context, context.CancelFunc
 func (d *Delivery) lostError() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.lostBy != nil && d.lostBy.Reason != Shutdown {
+	if d.lostBy != nil {
 		return d.lostBy
 	}
 	return nil
@@ -304,32 +355,30 @@ func (d *Delivery) renewed(answer HeartbeatResult) {
 	}
 }
 
-// end cancels the handler's context. The first reason is kept.
-func (d *Delivery) end(reason *Error) {
+// end cancels the handler's context, and reports whether the reason is new. The first reason is kept.
+func (d *Delivery) end(reason *Error) bool {
 	d.mu.Lock()
-	if d.lostBy == nil || d.lostBy.Reason == Shutdown {
-		d.lostBy = reason
-	}
-	if d.execution != nil && reason.Reason != Shutdown {
-		d.execution.endLease(reason)
+	isNew := d.stoppedBy == nil || d.stoppedBy.Reason == Shutdown
+	if isNew {
+		d.stoppedBy = reason
 	}
 	d.mu.Unlock()
 	if d.leased.Cancel != nil {
 		d.leased.Cancel(reason)
 	}
+	return isNew
 }
 
 // interruption returns why the worker has cancelled the handler's context, or nil.
 func (d *Delivery) interruption() *Error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.lostBy
+	return d.stoppedBy
 }
 
 func (d *Delivery) endedBy(reason Reason) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.lostBy != nil && d.lostBy.Reason == reason
+	cause := d.interruption()
+	return cause != nil && cause.Reason == reason
 }
 
 func leaseLost() *Error {
@@ -341,20 +390,9 @@ func leaseLost() *Error {
 func (d *Delivery) stopForBudget(why string) *Error {
 	err := &Error{Reason: LeaseLost, Code: "aborted", Message: "a budget has stopped the job: " + why}
 	if d.worker != nil {
-		d.worker.loseBecause(d, err)
+		attempt{d}.loseBecause(err)
 	}
 	return err
-}
-
-// lossReason says why the worker has lost a job. The server starts to count a time limit a little earlier than the worker,
-// so its notice can arrive just before the worker's own timer fires.
-func (d *Delivery) lossReason() *Error {
-	const earlyNotice = 250 * time.Millisecond
-	if d.TimeLimit == 0 || time.Since(d.leased.FetchedAt) < d.TimeLimit-earlyNotice {
-		return leaseLost()
-	}
-	message := "the job has exceeded its time limit of " + d.TimeLimit.String()
-	return core.CausedBy(context.DeadlineExceeded, Error{Reason: Timeout, Code: "deadline_exceeded", Message: message})
 }
 
 func shuttingDown() *Error {

@@ -205,8 +205,8 @@ func WithExpireAfter(d time.Duration) EnqueueOption {
 	})
 }
 
-// WithTimeLimit sets the longest time that one attempt may run, up to 24h. The server then fails the attempt, and the
-// handler's context is cancelled with the cause [Timeout]. Default: no limit.
+// WithTimeLimit sets the longest time that one attempt may run, up to 24h. The handler's context is then cancelled
+// with the cause [Timeout]. A result that arrives within [WithStuckGrace] still completes the job. Default: no limit.
 func WithTimeLimit(d time.Duration) EnqueueOption {
 	return jobOption(func(job *corvov1.EnqueueRequest) error {
 		job.TimeLimitMs = core.Milliseconds(d)

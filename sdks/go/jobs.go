@@ -1,9 +1,11 @@
 package corvo
 
-// This file reads and revises jobs. The other calls that change a single job, such as [Client.Retry], are generated.
+// This file identifies, reads, awaits and revises jobs. The other calls that change a single job, such as
+// [Client.Retry], are generated.
 
 import (
 	"context"
+	"strings"
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/convert"
@@ -24,8 +26,13 @@ const (
 )
 
 // ReadResult decodes the job's result into the value that result points to, and leaves the value unchanged if there is
-// no result. It fails with [InvalidJSON] if the result does not fit the value's type.
+// no result. It fails with [InvalidJSON] if the result does not fit the value's type, and with [ResultNotStored] if the job has
+// completed with a result that could not be stored.
 func (j *JobInfo) ReadResult(result any) error {
+	if j.ResultError != "" {
+		message := "job " + j.ID + " has completed, but its result could not be stored: " + j.ResultError
+		return &Error{Reason: ResultNotStored, Code: "failed_precondition", Message: message}
+	}
 	if err := core.Unmarshal(string(j.Result), result); err != nil {
 		return core.CausedBy(err, Error{Reason: InvalidJSON, Code: "invalid_argument", Message: "result of job " + j.ID + ": " + err.Error()})
 	}
@@ -80,8 +87,7 @@ type Revision struct {
 	Note string
 }
 
-// Revise returns a held job to its queue with changes, and resets its attempts. If you replace the payload or checkpoint of
-// a job with recorded steps, you must also use [WithFromStep], [WithFromStart] or [WithKeepSteps], and the job asks its questions again.
+// Revise returns a held job to its queue with changes, and resets its attempts. A job with steps cannot get another payload.
 func (c *Client) Revise(ctx context.Context, id string, revision Revision, options ...CallOption) error {
 	check := new(convert.Check)
 	request := &corvov1.RejectJobRequest{
@@ -90,4 +96,86 @@ func (c *Client) Revise(ctx context.Context, id string, revision Revision, optio
 	}
 	_, err := checkedCall(ctx, c, check, c.rpc.job.RejectJob, request, options...)
 	return err
+}
+
+// ByIdempotencyKey identifies the job that was enqueued with [WithIdempotencyKey]. Pass the result in place of a job's ID,
+// for example to [Client.Job], [Client.Finished], [Client.Signal], [Client.Cancel], [Client.Retry] or [Client.Delete].
+//
+// The result is valid only in this process, so store the key instead.
+func ByIdempotencyKey(key string) string { return jobs.Signed("idempotency:" + key) }
+
+// ByUniqueKey identifies the latest job that was enqueued in this queue with [WithUniqueKey]. Use it like [ByIdempotencyKey].
+func ByUniqueKey(queue, key string) string {
+	return jobs.Signed("unique:" + queueEscaper.Replace(queue) + "=" + key)
+}
+
+var queueEscaper = strings.NewReplacer("%", "%25", "=", "%3D")
+
+// idOf resolves a key once for a call that takes several requests, because the key could pass to another job meanwhile.
+func (c *Client) idOf(ctx context.Context, job string) (string, error) {
+	if !jobs.IsKey(job) {
+		return job, nil
+	}
+	info, err := c.Job(ctx, job)
+	if err != nil {
+		return "", err
+	}
+	return info.ID, nil
+}
+
+// Finished waits until a job is completed, dead or cancelled, and returns it. It waits as long as the context allows,
+// even through server outages, and fails with [NotFound] if the job does not exist or was deleted. Many calls can wait
+// at once, because they share one event stream.
+func (c *Client) Finished(ctx context.Context, id string) (*JobInfo, error) {
+	w := c.waiters.Add(id) // before the first read, so that no end falls between the two
+	defer c.waiters.Remove(w)
+	for {
+		job, err := c.Job(ctx, id)
+		if err != nil && !core.IsTemporary(err) { // a server that is away comes back
+			return nil, err
+		}
+		queue := ""
+		switch {
+		case job == nil:
+		case job.State.Ended():
+			return job, nil
+		case jobs.IsKey(id): // A key can pass to another job, so the wait continues with the ID.
+			return c.Finished(ctx, job.ID)
+		default:
+			queue = job.Queue
+		}
+		if err := c.waiters.Sleep(ctx, w, queue); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// Call enqueues a job, waits for it to finish, and decodes its result into the value that result points to. Pass nil if
+// you do not need the result. It waits as long as the context allows, and cancelling the context does not cancel the
+// job.
+//
+// If the job is dead or cancelled, Call fails with [JobFailed], and the message includes the job's last error. If you
+// ask for a result that could not be stored, it fails with [ResultNotStored].
+func (c *Client) Call(ctx context.Context, payload Payload, result any, options ...EnqueueOption) error {
+	added, err := c.Enqueue(ctx, payload, options...)
+	if err != nil {
+		return err
+	}
+	job, err := c.Finished(ctx, added.ID)
+	if err != nil {
+		return err
+	}
+	if job.State != StateCompleted {
+		message := "job " + job.ID + " is " + string(job.State)
+		if job.State == StateCancelled && job.ReleaseReason != "" {
+			message += ": " + job.ReleaseReason
+		} else if n := len(job.Errors); n > 0 {
+			message += ": " + job.Errors[n-1].Error
+		}
+		return &Error{Reason: JobFailed, Code: "aborted", Message: message}
+	}
+	if result == nil {
+		return nil
+	}
+	return job.ReadResult(result)
 }

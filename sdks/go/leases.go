@@ -279,6 +279,9 @@ type Heartbeat struct {
 type HeartbeatResult struct {
 	// Lost is true if the job was cancelled or its lease expired. Stop working on such a job.
 	Lost bool
+	// Stop is set with Lost if the lease lasts until you report an outcome, or for 30 seconds. It is "time_limit", "cancelled",
+	// "retried", "held" or "deleted". After a time limit, [Client.Ack] still completes the job.
+	Stop string
 	// LeaseExpiresAt is when the lease expires unless it is renewed, by the server's clock.
 	LeaseExpiresAt time.Time
 	// OverBudget is true if the job has exceeded a budget.
@@ -311,8 +314,14 @@ func (c *Client) Heartbeat(ctx context.Context, jobs map[string]Heartbeat) (map[
 }
 
 func heartbeatResultOf(job *corvov1.HeartbeatJobResponse) HeartbeatResult {
-	return HeartbeatResult{worker.IsLost(job), convert.TimeOf(job.LeaseExpiresAt), job.BudgetExceeded}
+	result := HeartbeatResult{Lost: worker.IsLost(job), LeaseExpiresAt: convert.TimeOf(job.LeaseExpiresAt), OverBudget: job.BudgetExceeded}
+	if job.Stop != corvov1.StopCause_STOP_CAUSE_UNSPECIFIED {
+		result.Stop = convert.EnumWord("STOP_CAUSE_", job.Stop)
+	}
+	return result
 }
+
+const stopAtTimeLimit = "time_limit"
 
 // fit truncates text to 64 KiB, and replaces invalid UTF-8, which protobuf rejects.
 func fit(text string) string {

@@ -4,7 +4,6 @@ package corvo
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -93,9 +92,6 @@ func (d *Delivery) limitReports(o *outcome) (reports []LimitReport) {
 // checkedOutcome returns the outcome for what a handler has returned. An invalid [RateLimited] is an ordinary failure.
 func (d *Delivery) checkedOutcome(err error) *outcome {
 	o := outcomeOf(err)
-	if o.kind == outcomeSuspend && o.suspension == nil {
-		return outcomeOf(errors.New("the handler returned ErrSuspended, but none of its steps is waiting; use Sleep or Snooze to wait"))
-	}
 	if o.kind != outcomeRateLimited {
 		return o
 	}

@@ -28,7 +28,7 @@ func NewLogHandler(next slog.Handler) slog.Handler { return logHandler{next: nex
 func (j *Job[P]) Log() *slog.Logger { return slog.New(logHandler{bound: &scope{job: j.Delivery}}) }
 
 // Log returns a logger that writes only to the job's output, under the step's name.
-func (s *StepRun) Log() *slog.Logger { return slog.New(logHandler{bound: &scope{s.call.e.job, s}}) }
+func (s *StepRun) Log() *slog.Logger { return slog.New(logHandler{bound: &scope{job: s.job, step: s}}) }
 
 type logHandler struct {
 	next  slog.Handler

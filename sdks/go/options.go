@@ -199,28 +199,29 @@ func WithHoldID(id string) CallOption {
 	return fieldOption{"WithHoldID", "hold_id", core.ValidText(id)}
 }
 
-// WithFromStep makes [Client.Retry] or [Client.Revise] run this step again, and all steps that followed it. By default, a
-// job continues after its completed steps. A completed step that runs again gets a new [StepRun].Key.
+// WithAsNew makes [Client.Retry] enqueue a finished job's payload and options as a new job, whose steps have new keys and
+// therefore act again. You need the permission jobs:approve.
+func WithAsNew() CallOption { return fieldOption{"WithAsNew", "as_new", true} }
+
+// WithFromStep gives the job of [WithAsNew] the results and undos of the steps before this one, which must be outside of groups.
 func WithFromStep(name string) CallOption {
 	return fieldOption{"WithFromStep", "from_step", core.ValidText(name)}
 }
 
-// WithFromStart makes [Client.Retry] or [Client.Revise] run all steps again. The completed steps get new keys.
-func WithFromStart() CallOption { return fieldOption{"WithFromStart", "from_start", true} }
+// WithSkipUndo makes [Client.Retry] give up the undo that has parked a job. You need the permission jobs:approve.
+func WithSkipUndo() CallOption { return fieldOption{"WithSkipUndo", "skip_undo", true} }
 
-// WithKeepSteps keeps the records of all steps that you do not name. For [Client.Retry], it limits [WithFromStep] to that one
-// step, or lets a job continue although it has completed or compensated. For [Client.Revise], it keeps the recorded steps
-// although they were computed from the old payload or checkpoint.
-func WithKeepSteps() CallOption { return fieldOption{"WithKeepSteps", "keep_steps", true} }
+// WithUndoAnyway makes [Client.Cancel] roll a job back although it has passed a point of no return. You need the permission
+// jobs:approve.
+func WithUndoAnyway() CallOption { return fieldOption{"WithUndoAnyway", "undo_anyway", true} }
 
-// WithForce makes [Client.Cancel] stop a job with steps at once, without letting its handler undo them. For [Client.Retry],
-// it lets [WithFromStart] or [WithFromStep] repeat work that may not have been undone. Without those options, it continues a
-// rollback without the children that have not undone their steps.
+// WithForce makes [Client.Cancel] stop a job with steps at once, and lets [Client.Delete] delete an unfinished job that has
+// undos. In both cases, no undo runs.
 func WithForce() CallOption { return fieldOption{"WithForce", "force", true} }
 
 // WithIfState makes [Client.Retry] fail with [WrongState] unless the job is in one of these states. For example,
 // [StateScheduled] keeps a second click on "Send now" from repeating a job that has just completed. A running job is retried
-// only if you list [StateActive], and can then start again before its handler has stopped.
+// only if you list [StateActive], and starts again when its handler has stopped.
 func WithIfState(states ...JobState) CallOption {
 	return fieldOption{"WithIfState", "if_state", states}
 }

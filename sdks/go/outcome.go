@@ -3,11 +3,11 @@ package corvo
 // This file defines the errors with which a handler chooses what happens to its job.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
-
-	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 // outcomeKind is how an attempt finishes. corvotest reports these values.
@@ -24,7 +24,10 @@ const (
 	outcomeRateLimited outcomeKind = "rate_limited"
 	outcomeContinue    outcomeKind = "continue"
 	outcomeHold        outcomeKind = "hold"
-	outcomeSuspend     outcomeKind = "suspend"
+	// outcomeStepFailed passes on the recorded failure of a step, which another attempt would only get again.
+	outcomeStepFailed outcomeKind = "step_failed"
+	// outcomeBroken is a final failure that nobody has decided on, so it parks a workflow instead of rolling it back.
+	outcomeBroken outcomeKind = "broken"
 )
 
 // outcome is an error with which a handler chooses what happens to its job.
@@ -37,8 +40,8 @@ type outcome struct {
 	iteration Iteration
 	// isUnstarted marks the release of a job that no handler has seen.
 	isUnstarted bool
-	// suspension is the update that suspends the job.
-	suspension *corvov1.StepUpdate
+	// failure is set for a discard and for the failure of a step.
+	failure FailureReason
 }
 
 // completed is the outcome of a handler that has returned nil.
@@ -66,7 +69,7 @@ func (o *outcome) Unwrap() error { return o.cause }
 //
 // Return the outcome from a handler. Like all outcomes, it also works when it is wrapped in another error.
 //
-// If err already decides what happens to the job, as another outcome, [ErrSuspended] or a step's final failure does,
+// If err already decides what happens to the job, as another outcome, [ErrInterrupted] or a [*StepFailed] does,
 // RetryAfter returns it unchanged. Middleware can therefore pass it every error.
 //
 // Check that err is not nil. A nil error could mean a success or a failure, so it makes the job dead with a message that says so.
@@ -80,18 +83,21 @@ var errNilCause = errors.New("RetryAfter or Discard got a nil error, so the work
 // unlessDecided returns o if its cause is an ordinary error, and that cause if it is an outcome.
 func unlessDecided(o *outcome) error {
 	if o.cause == nil {
-		return &outcome{kind: outcomeDiscard, cause: errNilCause}
+		return &outcome{kind: outcomeBroken, cause: errNilCause}
 	}
-	if outcomeOf(o.cause).kind != outcomeFail {
-		return o.cause
+	givesUp := o.kind == outcomeDiscard && outcomeOf(o.cause).kind == outcomeStepFailed
+	if isPlainError(o.cause) || givesUp {
+		return o
 	}
-	return o
+	return o.cause
 }
 
 // Discard returns an outcome that makes the job dead at once, even if it has attempts left. Return it from a handler
-// for errors that a retry cannot fix. Like [RetryAfter], it returns err unchanged if that is already an outcome,
-// and err must not be nil.
-func Discard(err error) error { return unlessDecided(&outcome{kind: outcomeDiscard, cause: err}) }
+// for errors that a retry cannot fix. A job with steps first rolls back, also if err is a [*StepFailed]. Like [RetryAfter], it
+// returns err unchanged if that is already an outcome, and err must not be nil.
+func Discard(err error) error {
+	return unlessDecided(&outcome{kind: outcomeDiscard, cause: err, failure: ReasonDiscarded})
+}
 
 // Snooze returns an outcome that runs the job again after the delay (up to 366 days) without using up an attempt.
 // [Delivery].Releases counts the snoozes. A negative delay counts as 0.
@@ -147,22 +153,90 @@ func outcomeOf(err error) *outcome {
 	if err == nil {
 		return completed
 	}
-	var o *outcome
-	if errors.As(err, &o) {
-		if o.cause != nil { // with what the handler has wrapped around it
-			wrapped := *o
-			wrapped.cause = err
-			return &wrapped
-		}
+	o := choiceIn(err)
+	switch {
+	case o == nil:
+		return &outcome{kind: outcomeFail, cause: err}
+	case o.cause == nil:
 		return o
 	}
-	if errors.Is(err, ErrSuspended) {
-		return &outcome{kind: outcomeSuspend, cause: err}
+	wrapped := *o // with what the handler has wrapped around it
+	wrapped.cause = err
+	return &wrapped
+}
+
+// choiceIn returns the outermost outcome or failure of a step among an error's causes, or nil. If errors.Join has combined
+// several, it chooses as a group does.
+func choiceIn(err error) (chosen *outcome) {
+	switch err := err.(type) {
+	case *outcome:
+		return err
+	case *StepFailed:
+		return &outcome{kind: outcomeStepFailed, cause: err, failure: err.Reason}
 	}
-	if isRecordedFailure(err) { // another attempt would get the same recorded failure
-		return &outcome{kind: outcomeDiscard, cause: err}
+	for _, cause := range causesOf(err) {
+		if o := choiceIn(cause); o != nil && (chosen == nil || o.rank() < chosen.rank()) {
+			chosen = o
+		}
 	}
-	return &outcome{kind: outcomeFail, cause: err}
+	return chosen
+}
+
+func causesOf(err error) []error {
+	switch err := err.(type) {
+	case interface{ Unwrap() error }:
+		return []error{err.Unwrap()}
+	case interface{ Unwrap() []error }:
+		return err.Unwrap()
+	}
+	return nil
+}
+
+// rank orders the errors of a group. An ordinary error comes first, so that nothing is undone while the code has a bug.
+func (o *outcome) rank() int {
+	switch {
+	case o.failure == ReasonExhausted:
+		return 2
+	case o.failure != "" || o.kind == outcomeCancel:
+		return 1
+	}
+	return 0
+}
+
+// groupError is the error that a group has chosen. It stands for the failed steps of all its branches.
+type groupError struct {
+	error
+	all []error
+}
+
+func (g *groupError) Unwrap() error { return g.error }
+
+// groupErrorOf chooses among the errors of a group's branches, which are in the order in which they have ended.
+func groupErrorOf(all []error) error {
+	if len(all) <= 1 {
+		return cmp.Or(all...)
+	}
+	return &groupError{slices.MinFunc(all, func(a, b error) int { return outcomeOf(a).rank() - outcomeOf(b).rank() }), all}
+}
+
+// failedStepsIn returns the names of the failed steps that an error stands for.
+func failedStepsIn(err error) (names []string) {
+	causes := causesOf(err)
+	switch err := err.(type) {
+	case *StepFailed:
+		return []string{err.Step}
+	case *groupError:
+		causes = err.all
+	}
+	for _, cause := range causes {
+		names = append(names, failedStepsIn(cause)...)
+	}
+	return names
+}
+
+// isPlainError reports whether err is an error that leaves open what happens to the job.
+func isPlainError(err error) bool {
+	return err != nil && choiceIn(err) == nil && !errors.Is(err, ErrInterrupted)
 }
 
 // panicError is the panic of a handler.
@@ -188,9 +262,13 @@ func backtrace(err error) string {
 }
 
 // IsFailure reports whether an error from a handler fails the attempt. Use it in middleware to tell real failures from
-// outcomes such as [Snooze], [Continue] and [ErrSuspended].
-func IsFailure(err error) bool { return outcomeOf(err).isFailure() }
+// outcomes such as [Snooze] and [Continue], and from [ErrInterrupted].
+func IsFailure(err error) bool { return !errors.Is(err, ErrInterrupted) && outcomeOf(err).isFailure() }
 
 func (o *outcome) isFailure() bool {
-	return o.kind == outcomeFail || o.kind == outcomeRetry || o.kind == outcomeDiscard
+	return o.kind == outcomeFail || o.kind == outcomeRetry || o.isFinal()
+}
+
+func (o *outcome) isFinal() bool {
+	return o.kind == outcomeDiscard || o.kind == outcomeStepFailed || o.kind == outcomeBroken
 }

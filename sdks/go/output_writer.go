@@ -14,8 +14,8 @@ import (
 // entryBytesMax is the server's limit for one entry.
 const entryBytesMax = 64 << 10
 
-// Write streams text, such as a model's tokens, to the job's output. It does not block. When a handler with steps runs
-// again, the text that it has written before is skipped. If that text has changed, readers are told to discard the old text.
+// Write streams text, such as a model's tokens, to the job's output. It does not block. In a handler with steps,
+// the text is dropped until a replay has reached every recorded step.
 // Inside a step, use [StepRun.Write].
 func (j *Job[P]) Write(text string) { scope{job: j.Delivery}.writeText(text) }
 
@@ -24,10 +24,10 @@ func (j *Job[P]) Data(value any) error { return scope{job: j.Delivery}.writeData
 
 // Write streams text, such as a model's tokens, to the job's output. It does not block. If the step runs again, readers are
 // told to discard the text and data that it wrote before, even if text is empty.
-func (s *StepRun) Write(text string) { scope{s.call.e.job, s}.writeText(text) }
+func (s *StepRun) Write(text string) { scope{job: s.job, step: s}.writeText(text) }
 
 // Data is like [StepRun.Write], for a value. It fails if the value cannot be encoded as JSON or exceeds 64 KiB.
-func (s *StepRun) Data(value any) error { return scope{s.call.e.job, s}.writeData(value) }
+func (s *StepRun) Data(value any) error { return scope{job: s.job, step: s}.writeData(value) }
 
 func (s scope) writeText(text string) {
 	if text == "" && s.step != nil {
@@ -65,19 +65,11 @@ func (s scope) write(entry *corvov1.OutputEntry) {
 	if d == nil || d.worker == nil { // a test has made the job by hand
 		return
 	}
-	isOwnLog := s.step == nil && entry.Kind == corvov1.OutputKind_OUTPUT_KIND_LOG
-	if r := d.currentRollback(); r != nil && s.step == nil && (r.isCollecting() || !isOwnLog) {
+	if s.step != nil {
+		entry.Step = s.step.Name
+		d.leased.AddOutput(entry, &s.step.hasOutput, false)
 		return
 	}
-	if e := d.currentExecution(); !isOwnLog || e == nil || !e.keepLog(entry) {
-		d.addOutput(entry, s.step)
-	}
-}
-
-func (d *Delivery) addOutput(entry *corvov1.OutputEntry, step *StepRun) {
-	if step == nil {
-		d.leased.AddOutput(entry, "", nil)
-	} else {
-		d.leased.AddOutput(entry, step.Name, &step.hasOutput)
-	}
+	e := d.execution.Load()
+	d.leased.AddOutput(entry, &d.hasOutput, e != nil && e.IsReplaying())
 }

@@ -16,7 +16,7 @@ import (
 
 // Signal sends a signal to an unfinished job. If the job is not waiting for it yet, the server keeps it for the job's next
 // [WaitFor]. The value can be up to 256 KiB as JSON, and nil is sent as true. Signal fails with [WrongState] if the job has
-// finished, and with [QuotaExceeded] if it has no room for more unread signals of that name.
+// finished or is rolling back, and with [QuotaExceeded] if it has no room for more unread signals of that name.
 func (c *Client) Signal(ctx context.Context, jobID, name string, value any, options ...CallOption) error {
 	check := new(convert.Check)
 	request := &corvov1.SignalJobRequest{JobId: jobID, Name: name, ValueJson: check.JSON("value", value)}
@@ -34,32 +34,27 @@ type JobSteps struct {
 
 // StepInfo is the record of one step.
 type StepInfo struct {
-	Name string
-	// Kind is "run", "wait", "question" or "call", or "rollback" for the record that starts a rollback.
-	Kind string
-	// State is "open", "completed", "failed" or "cancelled".
-	State string
+	// Name is the step's full name. It begins with Branch, such as "prepare/money/", which is empty outside of groups.
+	Name, Branch string
+	Kind         StepKind
+	State        StepState
 	// Result is the function's return value, the signal's value or the child's result, as JSON.
 	Result json.RawMessage
-	// Error and ErrorReason are the Message and the Reason of a failed step's [StepError]. An open function has the error of
-	// its latest attempt here. A cancelled step has the reason [JobCancelled], or STEP_CANCELLED if the handler cancelled it.
-	Error       string
-	ErrorReason Reason
-	// Attempt is the number of the attempt that recorded the step.
-	Attempt               int
+	// Error and Reason say why the step has failed. An open function has the error of its latest attempt.
+	Error  string
+	Reason FailureReason
+	// Key is the idempotency key of a function.
+	Key                   string
 	StartedAt, FinishedAt time.Time
-	// Signals, Steps and Question say what a wait is for, and Deadline is when it times out.
-	Signals, Steps []string
-	Question       string
-	Deadline       time.Time
-	// Trigger is what completed a wait: "signal", "step", "answer" or "timeout". TriggerName names the signal or step.
-	Trigger, TriggerName string
-	// HoldID identifies the question. Pass it to [WithHoldID] to answer.
-	HoldID string
-	// Approved, Actor and Note are the [Answer] to the question.
-	Approved    bool
-	Actor, Note string
-	// ChildJobID is the ID of the job that a call enqueued. Detached is true if it came from [StartDetached].
+	// Signals, Children and Question say what a wait is for. Deadline is when it ends, or when a function's next attempt is due.
+	Signals, Children []string
+	Question          string
+	Deadline          time.Time
+	// Signal or Child names what has ended a wait.
+	Signal, Child string
+	// HoldID identifies the question. Pass it to [WithHoldID] to answer. Actor and Note come from the answer.
+	HoldID, Actor, Note string
+	// ChildJobID is the ID of the job that the step enqueued. Detached is true if it came from [StartDetached].
 	ChildJobID string
 	Detached   bool
 	// Usage is what has been charged for the step, and ReservedUSD is what is still reserved for it.
@@ -69,18 +64,20 @@ type StepInfo struct {
 	CostEstimated bool
 	// Failures is how many attempts of the function have failed. MaxAttempts is its [WithStepAttempts], or 0 if it has none.
 	Failures, MaxAttempts int
-	// Inserted is true if the step started during a replay, which usually means that newer code has added it.
-	Inserted bool
-	// Uncancellable is true if the step has [WithUncancellableStep] or [WithUncancellableChild].
-	Uncancellable bool
-	// ChildUndoUnfinished is true if the call has failed, and its child has not completed a step that may undo earlier work.
-	ChildUndoUnfinished bool
-	// SkippedSignals is how many signals the wait has skipped because they did not fit its type.
-	SkippedSignals int
-	// Fingerprint identifies the queue and the payload of a call. It is empty after [WithPayloadMayVary].
-	Fingerprint string
-	// UndoKey is the step's idempotency key if it has [WithUndo], and is empty otherwise.
-	UndoKey string
+	// Irreversible is true if the step is a point of no return.
+	Irreversible bool
+	// Undos has the step's own undo, or those that its completed child has handed over.
+	Undos []StepUndo
+}
+
+// StepUndo is a job that reverses a step if its workflow rolls back.
+type StepUndo struct {
+	// Step is the full name of the step, in the job that ran it.
+	Step, Queue string
+	// State is "recorded", "started", "completed", "failed" or "skipped".
+	State string
+	// JobID is set once the undo job has been enqueued.
+	JobID string
 }
 
 // UnreadSignal is a signal that no step has received yet.
@@ -96,57 +93,40 @@ func (c *Client) Steps(ctx context.Context, jobID string) (JobSteps, error) {
 	if err != nil {
 		return JobSteps{}, err
 	}
-	all, err := listSteps(jobID, "", func(request *corvov1.ListStepsRequest) (*corvov1.ListStepsResponse, error) {
-		return call(ctx, c, c.rpc.step.ListSteps, request)
-	})
-	return JobSteps{convert.MapList(all.GetSteps(), stepInfoOf), convert.MapList(all.GetUnreadSignals(), func(s *corvov1.UnreadSignal) UnreadSignal {
-		return UnreadSignal{s.Name, convert.RawJSON(s.ValueJson), convert.TimeOf(s.SentAt)}
-	})}, err
-}
-
-// listSteps reads all pages after a cursor, and merges them into one response with the steps in the order of their creation.
-func listSteps(
-	jobID, cursor string, read func(*corvov1.ListStepsRequest) (*corvov1.ListStepsResponse, error),
-) (*corvov1.ListStepsResponse, error) {
-	records, restarted := make(map[string]*corvov1.StepRecord), false
-	var keys keyParts // only a first page has them
-	for {
-		page, err := read(&corvov1.ListStepsRequest{JobId: jobID, Cursor: cursor})
-		if err != nil {
-			return nil, err
+	records := make(map[string]*corvov1.StepRecord)
+	page := &corvov1.ListStepsResponse{HasMore: true}
+	for page.HasMore {
+		if page, err = call(ctx, c, c.rpc.step.ListSteps, &corvov1.ListStepsRequest{JobId: jobID, Cursor: page.Cursor}); err != nil {
+			return JobSteps{}, err
 		}
 		if page.Restarted {
 			clear(records)
-			restarted = true
-		}
-		if page.Restarted || cursor == "" {
-			keys = keyParts{page.Generations}
 		}
 		for _, record := range page.Steps {
 			records[record.Name] = record
 		}
-		if cursor = page.Cursor; !page.HasMore {
-			page.Generations = keys.generations
-			page.Restarted, page.Steps = restarted, slices.SortedFunc(maps.Values(records), func(a, b *corvov1.StepRecord) int {
-				return cmp.Compare(a.CreatedVersion, b.CreatedVersion)
-			})
-			return page, nil
-		}
 	}
+	sorted := slices.SortedFunc(maps.Values(records), func(a, b *corvov1.StepRecord) int { return cmp.Compare(a.CreatedVersion, b.CreatedVersion) })
+	return JobSteps{convert.MapList(sorted, stepInfoOf), convert.MapList(page.UnreadSignals, func(s *corvov1.UnreadSignal) UnreadSignal {
+		return UnreadSignal{s.Name, convert.RawJSON(s.ValueJson), convert.TimeOf(s.SentAt)}
+	})}, nil
 }
 
 func stepInfoOf(r *corvov1.StepRecord) StepInfo {
 	info := StepInfo{
-		Name: r.Name, Kind: convert.EnumWord("STEP_KIND_", r.Kind), State: convert.EnumWord("STEP_STATE_", r.State), Result: convert.RawJSON(r.ResultJson),
-		Error: r.Error, ErrorReason: Reason(r.ErrorReason), Attempt: int(r.Attempt), StartedAt: convert.TimeOf(r.StartedAt),
-		FinishedAt: convert.TimeOf(r.FinishedAt), Signals: r.Signals, Steps: r.Steps, Question: r.Question, Deadline: convert.TimeOf(r.Deadline),
-		TriggerName: r.TriggerName, Approved: r.Approved, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId,
-		Detached: r.Detached, ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated, HoldID: r.HoldId,
-		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Inserted: r.Inserted, SkippedSignals: int(r.SkippedSignals),
-		Uncancellable: r.Uncancellable, ChildUndoUnfinished: r.ChildUndoUnfinished, Fingerprint: r.Fingerprint, UndoKey: r.UndoKey,
+		Name: r.Name, Branch: r.Branch, Result: convert.RawJSON(r.ResultJson), Error: r.Error, Key: r.Key,
+		Kind: StepKind(convert.EnumWord("STEP_KIND_", r.Kind)), State: StepState(convert.EnumWord("STEP_STATE_", r.State)),
+		StartedAt: convert.TimeOf(r.StartedAt), FinishedAt: convert.TimeOf(r.FinishedAt), Deadline: convert.TimeOf(r.Deadline),
+		Signals: r.Signals, Children: r.Children, Question: r.Question, Signal: r.Signal, Child: r.Child,
+		HoldID: r.HoldId, Actor: r.Actor, Note: r.Note, ChildJobID: r.ChildJobId, Detached: r.Detached,
+		ReservedUSD: r.ReservedUsd, CostEstimated: r.CostEstimated,
+		Failures: int(r.Failures), MaxAttempts: int(r.MaxAttempts), Irreversible: r.Irreversible,
 	}
-	if r.Trigger != corvov1.WaitTrigger_WAIT_TRIGGER_UNSPECIFIED {
-		info.Trigger = convert.EnumWord("WAIT_TRIGGER_", r.Trigger)
+	if r.State == corvov1.StepState_STEP_STATE_FAILED {
+		info.Reason = FailureReason(convert.EnumWord("FAILURE_REASON_", r.Reason))
+	}
+	for _, undo := range r.Undos {
+		info.Undos = append(info.Undos, StepUndo{undo.Step, undo.Queue, convert.EnumWord("UNDO_STATE_", undo.State), undo.JobId})
 	}
 	if u := r.Usage; u != nil {
 		info.Usage = Usage{u.InputTokens, u.OutputTokens, u.CacheCreationTokens, u.CacheReadTokens, u.Model, u.Provider, u.CostUsd}

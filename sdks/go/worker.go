@@ -10,6 +10,7 @@ import (
 
 	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/steps"
 	"corvo.dev/corvo/internal/worker"
 )
 
@@ -24,10 +25,8 @@ type Worker struct {
 	inner      *worker.Worker
 	schedules  []*corvov1.PutScheduleRequest // of all handlers, fixed once Run has begun
 	middleware []func(HandlerFunc) HandlerFunc
+	steps      *steps.Link
 	forCorvotest
-
-	stepCache   stepCache
-	stepUpdates core.Batcher[*corvov1.StepUpdate, *corvov1.StepUpdateResult]
 }
 
 type forCorvotest = core.Private[worker.Shared]
@@ -38,9 +37,10 @@ func NewWorker(client *Client, options ...WorkerOption) *Worker {
 	for _, option := range options {
 		option.applyToWorker(&w.o)
 	}
-	w.inner = worker.New(cmp.Or(client, new(Client)).conn, w.o.Options, w.acceptFor(nil), w.emitInternal) // only Run needs a client
+	conn := cmp.Or(client, new(Client)).conn // only Run needs a client
+	w.inner = worker.New(conn, w.o.Options, w.acceptFor(nil), w.emitInternal)
+	w.steps = steps.NewLink(conn, w.inner)
 	w.forCorvotest = core.Hide(worker.Shared{Worker: w.inner, Try: w.try})
-	w.stepUpdates.Send, w.stepUpdates.InFlightMax = w.sendStepUpdates, 2
 	return w
 }
 
@@ -49,6 +49,10 @@ func (w *Worker) Client() *Client { return w.client }
 
 // Use adds middleware that wraps every handler, for example for logging or metrics. The middleware that you add first
 // is the outermost. Call it before Run.
+//
+// Middleware can replace the handler's outcome by returning another error. If it returns nil, the handler's own outcome applies,
+// so a failure or a [Snooze] cannot become a success by accident. Returning nil without calling next fails the attempt. The
+// worker always waits for a handler that has started.
 func (w *Worker) Use(middleware ...func(next HandlerFunc) HandlerFunc) {
 	w.middleware = append(w.middleware, middleware...)
 }

@@ -4,7 +4,6 @@ package corvo
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -76,9 +75,9 @@ func WithPrefetch(n int) WorkerOption {
 	return workerOption(func(o *workerOptions) { o.Prefetch = n })
 }
 
-// WithStuckGrace sets how long a handler may keep its slot after its time limit or the cancellation of its job, 0 to 24h.
-// The worker then gives the slot to another job and reports [EventStuck]. While as many handlers are stuck as the worker
-// has slots, /livez fails. Default: 30s.
+// WithStuckGrace sets how long a handler may go on after it was asked to stop, for example at its time limit or because its job
+// was cancelled, 0 to 24h. Until then, it keeps its slot and its lease. The worker then fails the attempt, gives the slot to another
+// job, and reports [EventStuck]. While as many handlers are stuck as the worker has slots, /livez fails. Default: 30s.
 func WithStuckGrace(d time.Duration) WorkerOption {
 	mustBeWithin("WithStuckGrace", d, 0, 24*time.Hour)
 	return workerOption(func(o *workerOptions) { o.StuckGrace = d })
@@ -155,7 +154,7 @@ type WorkerEvent struct {
 	Job *Delivery
 	// Err is the handler's error, or the error of a failed request.
 	Err error
-	// State is the job's new state for EventFailed, either retrying, dead or held.
+	// State is the job's new state for EventFailed, such as retrying, dead or parked.
 	State JobState
 	// Order is the operator's command for EventOrdered: "quiet", "stop", or an empty string to resume.
 	Order string
@@ -176,10 +175,12 @@ const (
 	EventFailRefused    WorkerEventType = "fail_refused"    // A failed attempt could not be reported.
 	EventReleased       WorkerEventType = "released"        // The job was released, snoozed or rate limited.
 	EventSuspended      WorkerEventType = "suspended"       // The job has left the worker to wait for a step.
-	EventOutputDropped  WorkerEventType = "output_dropped"  // The server has rejected some of the job's output.
+	EventOutputDropped  WorkerEventType = "output_dropped"  // Some of the job's output or progress could not be stored.
+	EventResultDropped  WorkerEventType = "result_dropped"  // The job completes without its result, which cannot be stored.
 	EventCancelled      WorkerEventType = "cancelled"       // The handler has cancelled the job.
 	EventReleaseRefused WorkerEventType = "release_refused" // The job could not be released or cancelled.
-	EventLeaseLost      WorkerEventType = "lease_lost"      // The job was cancelled, or its lease or time limit expired.
+	EventLeaseLost      WorkerEventType = "lease_lost"      // The job's lease has expired, or a budget has stopped the job.
+	EventAskedToStop    WorkerEventType = "asked_to_stop"   // The job has reached a time limit, or was cancelled, held, retried or deleted.
 	EventAckRefused     WorkerEventType = "ack_refused"     // The server has rejected the job's result.
 	EventGivenUp        WorkerEventType = "given_up"        // The job was still running after the shutdown timeout.
 	EventStuck          WorkerEventType = "stuck"           // The handler has ignored its cancellation and lost its slot.
@@ -212,8 +213,10 @@ var eventMessages = map[WorkerEventType]string{
 	EventFailRefused:    "could not report a failed attempt to the server",
 	EventReleaseRefused: "could not release a job; it runs again when its lease expires",
 	EventLeaseLost:      "lost a job's lease",
+	EventAskedToStop:    "asked a handler to stop",
 	EventAckRefused:     "the server rejected a job's result",
-	EventOutputDropped:  "the server rejected a job's output; the job continues without it",
+	EventOutputDropped:  "could not store a job's output or progress; the job continues without it",
+	EventResultDropped:  "could not store a job's result; the job completes without it",
 	EventGivenUp:        "a job did not finish within the shutdown timeout",
 	EventStuck:          "a handler is still running long after it was cancelled, so another job gets its slot",
 	EventOrdered:        "received a command from an operator",
@@ -225,11 +228,11 @@ func logEvent(e WorkerEvent) {
 	switch e.Type {
 	case EventStarted, EventAcked, EventReleased, EventSuspended, EventCancelled:
 		return
-	case EventFailed:
-		if errors.Is(e.Err, RolledBack) {
+	case EventAckRefused, EventFailRefused, EventReleaseRefused:
+		if e.Job.endedBy(LeaseLost) { // the report has only ended the lease of a job that was taken away
 			return
 		}
-	case EventOrdered:
+	case EventOrdered, EventAskedToStop:
 		level = slog.LevelInfo
 	}
 	attributes := []slog.Attr{slog.String("event", string(e.Type))}

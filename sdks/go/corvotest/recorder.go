@@ -32,8 +32,6 @@ func Recorder(t testing.TB) *corvo.Client {
 	mux.Handle(corvov1connect.NewWorkerServiceHandler(r))
 	const frames = corvov1connect.WorkerServiceStreamLifecycleProcedure
 	mux.Handle(frames, connect.NewUnaryHandler(frames, r.frame))
-	serve(mux, corvov1connect.StepServiceWriteStepsProcedure, r.writeSteps)
-	serve(mux, corvov1connect.StepServiceListStepsProcedure, r.listSteps)
 	serve(mux, corvov1connect.OutputServiceAppendOutputProcedure, r.appendOutput)
 	serve(mux, corvov1connect.BatchServiceCreateBatchProcedure, createBatch)
 	serve(mux, corvov1connect.BatchServiceSealBatchProcedure, sealBatch)
@@ -111,8 +109,8 @@ type recorder struct {
 	progress    []json.RawMessage
 	usage       corvo.Usage
 	committed   *corvov1.CommitRequest
-	working     string // the ID of the job that Work has run last
-	steps       *stepStore
+	working     string                 // the ID of the job that Work has run last
+	output      []*corvov1.OutputEntry // of that job
 }
 
 var errNoServer = connect.NewError(connect.CodeUnimplemented, errors.New("this call needs a server, and corvotest.Recorder has none; use corvotest.Start"))
@@ -254,6 +252,25 @@ func (r *recorder) Commit(
 	}
 	r.report(step.CheckpointJson, "", step.Usage)
 	return connect.NewResponse(answer), nil
+}
+
+func (r *recorder) appendOutput(_ context.Context, request *corvov1.AppendOutputRequest) (*corvov1.AppendOutputResponse, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, entry := range request.Chunks[0].Entries {
+		entry.Seq, entry.Attempt = uint64(len(r.output)+1), 1
+		r.output = append(r.output, entry)
+	}
+	return &corvov1.AppendOutputResponse{Results: []*corvov1.OutputChunkResult{{}}}, nil
+}
+
+func (r *recorder) readOutput(_ context.Context, request *corvov1.ReadOutputRequest, out *connect.ServerStream[corvov1.ReadOutputResponse]) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if request.JobId != r.working {
+		return errNoServer
+	}
+	return out.Send(&corvov1.ReadOutputResponse{Entries: r.output})
 }
 
 // report remembers what a handler has reported. The caller holds r.mu.

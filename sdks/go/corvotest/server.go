@@ -31,12 +31,29 @@ type Server struct {
 	t testing.TB
 }
 
+// Option is an option of [Start].
+type Option func(*options)
+
+type options struct{ forcesReplay bool }
+
+// WithoutForcedReplay lets a handler go on after each step, as it does in production.
+func WithoutForcedReplay() Option { return func(o *options) { o.forcesReplay = false } }
+
 // Start runs `corvo dev --virtual-clock` until the test ends, on a free port and with no data. The environment variable
 // CORVO_BIN names the program. Default: corvo in the PATH, else that of the npm package @corvo/cli in a folder node_modules
 // here or above.
-func Start(t testing.TB) *Server {
+//
+// The server runs a handler again from the top after each of its steps, which exposes side effects outside of steps.
+func Start(t testing.TB, given ...Option) *Server {
 	t.Helper()
+	o := options{forcesReplay: true}
+	for _, option := range given {
+		option(&o)
+	}
 	command := exec.Command(program(), "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json")
+	if o.forcesReplay {
+		command.Args = append(command.Args, "--force-replay")
+	}
 	errors := new(lockedBuffer)
 	command.Stderr = errors
 	stdout, err := command.StdoutPipe()

@@ -1,14 +1,13 @@
 // Package corvotest helps you test code that uses Corvo.
 //
 // [Recorder] records the jobs that your code enqueues, and [Work] runs one job through a handler. Neither needs a
-// server. [Start] runs a real server with a clock that the test controls, so that you can test delays, retries and
-// schedules without waiting.
+// server. [Start] runs a real server with a clock that the test controls, so that you can test delays, retries,
+// schedules and durable steps without waiting.
 package corvotest
 
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"testing"
 	"time"
 
@@ -21,7 +20,7 @@ import (
 // Done is the result of [Work]: how the attempt finished, and what the handler reported along the way.
 type Done struct {
 	// Outcome is "complete" if the handler returned nil, and "fail" if it returned an ordinary error. Otherwise it is
-	// "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue", "hold" or "suspend".
+	// "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue" or "hold".
 	Outcome string
 	// Err is the error that the handler returned, after [corvo.WithOnError] was applied. It is nil for a completed job.
 	Err error
@@ -33,23 +32,23 @@ type Done struct {
 	Charges map[string]int
 	// Result is the job's result as JSON, or nil if the handler set none.
 	Result json.RawMessage
+	// ResultError says why the result could not be stored, if the job has completed without it.
+	ResultError string
 	// Checkpoints lists the checkpoints that the handler and its outcome saved, oldest first.
 	Checkpoints []json.RawMessage
 	// Progress lists the handler's progress reports, oldest first.
 	Progress []json.RawMessage
 	// Usage is the sum of all reports.
 	Usage corvo.Usage
-	// Added lists the jobs that the handler enqueued, with a commit, as children or through the worker's client.
+	// Added lists the jobs that the handler enqueued, with a commit or through the worker's client.
 	Added []Job
-	// Steps lists the job's durable steps in the order of their creation.
-	Steps []corvo.StepInfo
 	// Output lists the logs, text and data that the handler wrote to the job's output.
 	Output []corvo.OutputEntry
 }
 
 // Work runs one job through a worker's handler without a server, and returns what happened. The middleware, the time
 // limit and [corvo.WithOnError] apply, and the payload goes through JSON. The worker's client must come from
-// [Recorder].
+// [Recorder]. The test fails if the handler calls a durable step, because steps need the server of [Start].
 //
 //	done := corvotest.Work(t, NewWorker(corvotest.Recorder(t)), Charge{Order: "declined"})
 //
@@ -57,68 +56,42 @@ type Done struct {
 // reaches its handler as a list of one item. To pass several items, use corvo.To(queue, items).
 func Work(t testing.TB, worker *corvo.Worker, payload corvo.Payload, options ...corvo.EnqueueOption) Done {
 	t.Helper()
-	return WorkWith(t, worker, payload, Script{}, options...)
+	return WorkWith(t, worker, payload, Given{}, options...)
 }
 
-// suspensionsMax stops a handler that waits in an endless loop.
-const suspensionsMax = 1_000
+// Given is what only a server could give to a job.
+type Given struct {
+	// Batch is the job's batch. Include Counts to test the callback of a batch.
+	Batch *corvo.JobBatch
+	// Undoing is the step that the job reverses. Set it to test the handler of an undo job.
+	Undoing *corvo.Undoing
+}
 
-// WorkWith is like [Work], with a script for the job's durable steps. The handler runs again from the top after each wait, as
-// it does with a server. It stops at the first failed attempt, so set [Script].Retry or pass corvo.WithMaxAttempts(1) to test how
-// it handles a [corvo.StepError]. A job that fails for good or is cancelled runs its undos, and keeps its outcome if they complete.
-func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, script Script, options ...corvo.EnqueueOption) Done {
+// WorkWith is like [Work], for a job that belongs to a batch or reverses a step.
+func WorkWith(t testing.TB, worker *corvo.Worker, payload corvo.Payload, given Given, options ...corvo.EnqueueOption) Done {
 	t.Helper()
 	r := recorderOf(t, worker.Client())
 	enqueued, err := worker.Client().Enqueue(context.Background(), payload, options...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	job, before := r.begin(enqueued.ID, script)
-	try := core.Reveal(worker).Try
-	attempt := try(t.Context(), job)
+	job, before := r.begin(enqueued.ID, given)
+	attempt := core.Reveal(worker).Try(t.Context(), job)
 	if attempt.Outcome == "" {
 		t.Fatal(attempt.Err)
 	}
-	for runs := 1; r.runsAgain(t, attempt); runs++ {
-		if runs > suspensionsMax {
-			t.Fatalf("corvotest: the job was suspended or retried more than %d times; check whether it waits in an endless loop", suspensionsMax)
+	done := r.end(attempt, before)
+	for entry, err := range worker.Client().Output(t.Context(), job.JobId, corvo.WithFollow(false)) {
+		if err != nil {
+			t.Fatal(err)
 		}
-		attempt = try(t.Context(), job)
-	}
-	done := r.end(t, attempt, before)
-	steps, err := worker.Client().Steps(t.Context(), job.JobId)
-	for entry, readErr := range worker.Client().Output(t.Context(), job.JobId, corvo.WithFollow(false)) {
-		done.Output, err = append(done.Output, entry), errors.Join(err, readErr)
-	}
-	if done.Steps = steps.Steps; err != nil {
-		t.Fatal(err)
+		done.Output = append(done.Output, entry)
 	}
 	return done
 }
 
-// runsAgain prepares the job's next delivery. It returns false if nothing wakes or retries the job.
-func (r *recorder) runsAgain(t testing.TB, attempt worker.Trial) bool {
-	t.Helper()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s, hasFailed := r.steps, attempt.Outcome == "fail" || attempt.Outcome == "retry"
-	runsAgain := r.committed == nil && ((attempt.Outcome == "suspend" && s.resume()) || (hasFailed && s.script.Retry && s.retry()) ||
-		s.startRollback(attempt))
-	if s.err != nil {
-		t.Fatal(s.err)
-	}
-	clear(s.begun)
-	if s.job.Fence++; len(s.records) > 0 {
-		s.job.StepsCursor, s.job.OutputPosition = s.cursor(), s.outputPosition
-	}
-	if len(r.checkpoints) > 0 {
-		s.job.CheckpointJson = string(r.checkpoints[len(r.checkpoints)-1])
-	}
-	return runsAgain
-}
-
 // begin turns an added job into a leased one.
-func (r *recorder) begin(id string, script Script) (job *corvov1.FetchBatchJob, before int) {
+func (r *recorder) begin(id string, given Given) (job *corvov1.FetchBatchJob, before int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	added := r.added[len(r.added)-1]
@@ -136,7 +109,7 @@ func (r *recorder) begin(id string, script Script) (job *corvov1.FetchBatchJob, 
 	} else if request.DelayMs > 0 {
 		job.DueMs = uint64(time.Now().UnixMilli()) + uint64(request.DelayMs)
 	}
-	if batch := script.Batch; batch != nil {
+	if batch := given.Batch; batch != nil {
 		job.Batch = &corvov1.JobBatch{Id: batch.ID}
 		if c := batch.Counts; c != nil {
 			job.Batch.Counts = &corvov1.BatchCounts{
@@ -156,32 +129,25 @@ func (r *recorder) begin(id string, script Script) (job *corvov1.FetchBatchJob, 
 			IterationTimeout: limits.IterationTimeout,
 		}
 	}
-	r.working, r.steps = id, newStepStore(script, job)
+	if u := given.Undoing; u != nil {
+		job.Undoing = &corvov1.Undoing{JobId: u.JobID, Name: u.Name, Key: u.Key, Completed: u.Completed, ResultJson: string(u.Result)}
+	}
+	r.working, r.output = id, nil
 	return job, len(r.added)
 }
 
-func (r *recorder) end(t testing.TB, attempt worker.Trial, before int) Done {
-	t.Helper()
+func (r *recorder) end(attempt worker.Trial, before int) Done {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.steps.beforeRollback != nil && errors.Is(attempt.Err, corvo.RolledBack) {
-		attempt = *r.steps.beforeRollback
-	}
 	done := Done{Outcome: attempt.Outcome, Err: attempt.Err, Delay: attempt.Delay, Limit: attempt.Limit, Charges: attempt.Charges}
 	if step := r.committed; step != nil { // what the handler returned does not count
-		done = Done{Outcome: "complete", Result: raw(step.ResultJson), Charges: attempt.Charges}
+		done = Done{Outcome: "complete", Result: raw(step.ResultJson), ResultError: step.ResultError, Charges: attempt.Charges}
 		if step.AgentStatus == "continue" || step.AgentStatus == "hold" {
 			done.Outcome = step.AgentStatus
 		}
 	} else if ack := attempt.Ack; ack != nil {
-		done.Result = raw(ack.ResultJson)
+		done.Result, done.ResultError = raw(ack.ResultJson), ack.ResultError
 		r.report(ack.CheckpointJson, "", ack.Usage)
-	}
-	isOver := done.Outcome == "complete" || done.Outcome == "discard"
-	if s := r.steps; s.script.CancelAt != "" && s.phase == cancellationNone && (isOver || done.Outcome == "suspend") {
-		t.Fatalf("corvotest: the job never reached the step %q in CancelAt; its outcome was %q, with the error %v", s.script.CancelAt, done.Outcome, done.Err)
-	} else if isOver && s.beforeRollback == nil && s.isUndone() {
-		done.Outcome = "cancel"
 	}
 	done.Checkpoints, done.Progress, done.Usage = r.checkpoints, r.progress, r.usage
 	done.Added = append(done.Added, r.added[before:]...)

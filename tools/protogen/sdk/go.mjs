@@ -176,7 +176,7 @@ function startingWith(name, comment, shape) {
 }
 
 /** These fields are not in a call's struct of options, because call options such as WithNote set them. */
-const callOptionFields = ["note", "hold_id", "from_step", "from_start", "keep_steps", "force", "if_state"];
+const callOptionFields = ["note", "hold_id", "from_step", "as_new", "skip_undo", "undo_anyway", "force", "if_state"];
 
 function ownOptions({ options, changes }) {
   return options.filter((value) => !changes || !callOptionFields.includes(value.name) || value.mayBeUnset);

@@ -22,9 +22,7 @@ type args struct {
 
 	Jobs json.RawMessage
 
-	HoldID, FromStep *string
-	FromStart        bool
-	KeepSteps        bool
+	HoldID *string
 
 	UniqueKey string
 	Value     json.RawMessage
@@ -276,15 +274,6 @@ var clientVerbs = map[string]clientVerb{
 		var options []corvo.CallOption
 		if a.HoldID != nil {
 			options = append(options, corvo.WithHoldID(*a.HoldID))
-		}
-		if a.FromStep != nil {
-			options = append(options, corvo.WithFromStep(*a.FromStep))
-		}
-		if a.FromStart {
-			options = append(options, corvo.WithFromStart())
-		}
-		if a.KeepSteps {
-			options = append(options, corvo.WithKeepSteps())
 		}
 		return c.Revise(ctx, a.ID, corvo.Revision{Payload: value(a.Payload), Checkpoint: value(a.Checkpoint), Note: a.Note}, options...)
 	}),

@@ -12,6 +12,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -21,32 +22,31 @@ import (
 )
 
 type instruction struct {
-	Step, Sleep, WaitFor, Approval, Start, Call, CallAll, First, Patched, Wait, Write, Log string
+	Step, Sleep, WaitFor, Approval, Start, Call, CallAll, First, Patched, All, Map, Wait, Write, Log string
 
-	SleepUntilStored, Edge, Returns, Result, Label, Suffix string
+	SleepUntilStored, Edge, Returns, Result, Label, Suffix, Except string
 
-	Group, Settle, Race, Then [][]instruction
-	Finally, Undo             []instruction
-	Pause                     *float64
-	Attempts, FailFirst, Text *int
+	Program, Else, Outer, Background, Try, Catch, CatchAll, Finally []instruction
 
-	Cancellable, Rethrow, Details, Stubborn, PayloadMayVary, Shuffle, Uncancellable bool
-
-	Program, Try, Catch   []instruction
-	CatchAll              []instruction
-	Parallel              [][]instruction
-	Data, Payload, OrElse json.RawMessage
-	Payloads              []json.RawMessage
-	Usage                 *corvo.Usage
-	ReserveUsd, Ms        float64
-	TimeoutMs             *float64
-	Until, Time           time.Time
-	Queue, Question       string
-	Options               jobOptions
-	Detached              bool
-	Children              []string
-	Signal                corvo.Signal
-	Signals               []corvo.Signal
+	Parallel, Switch             [][]instruction
+	Branches                     map[string][]instruction
+	Undo                         *newJob
+	Pause, TimeoutMs             *float64
+	Attempts, FailFirst, Text    *int
+	Concurrency                  int
+	Rethrow                      any
+	Item, Details, Stubborn      bool
+	Detached, Irreversible       bool
+	Data, Payload, Default, Push json.RawMessage
+	Payloads, Items              []json.RawMessage
+	Usage                        *corvo.Usage
+	ReserveUsd, Ms               float64
+	Until, Time                  time.Time
+	Queue, Question              string
+	Options                      jobOptions
+	Children                     []string
+	Signal                       corvo.Signal
+	Signals                      []corvo.Signal
 	outcome
 }
 
@@ -55,36 +55,6 @@ func (i instruction) timeout() time.Duration {
 		return corvo.MaxWait
 	}
 	return ms(*i.TimeoutMs)
-}
-
-func (p interpreter) undo(i instruction) corvo.UndoOption {
-	return corvo.WithUndo(func(ctx context.Context, undo *corvo.UndoRun[any]) error {
-		event := object{
-			"event": "undid", "worker": p.worker, "step": cmp.Or(i.Step, i.Start, i.Call, i.CallAll), "label": i.Label,
-			"key": undo.Key, "originalKey": undo.OriginalKey, "completed": undo.Completed, "result": undo.Result,
-		}
-		if undo.ChildID != "" {
-			event["childId"], event["payload"] = undo.ChildID, undo.Payload
-		}
-		p.driver.write(event)
-		p.writer = undo.StepRun
-		_, err := p.run(ctx, i.Undo)
-		return err
-	})
-}
-
-func (p interpreter) childOptions(i instruction) []corvo.EnqueueOption {
-	options := i.Options.list()
-	if i.Undo != nil {
-		options = append(options, p.undo(i))
-	}
-	if i.PayloadMayVary {
-		options = append(options, corvo.WithPayloadMayVary())
-	}
-	if i.Uncancellable {
-		options = append(options, corvo.WithUncancellableChild())
-	}
-	return options
 }
 
 var edgeValues = map[string]any{
@@ -106,13 +76,21 @@ var plannedFailures sync.Map
 
 var logger = slog.New(corvo.NewLogHandler(nil))
 
-// interpreter executes programs for one run of a handler.
-type interpreter struct {
+// shared is what all branches of one run of a handler share. Only the SDK's turns protect the list, as in an application.
+type shared struct {
 	driver   *driver
 	worker   string
 	job      *corvo.Delivery
-	children *sync.Map
-	counter  *atomic.Int64
+	outer    context.Context
+	children sync.Map
+	counter  atomic.Int64
+	list     []json.RawMessage
+}
+
+// interpreter executes programs for one branch or function.
+type interpreter struct {
+	*shared
+	item json.RawMessage // of the enclosing map
 	// writer is the enclosing step, or else the job.
 	writer interface {
 		Write(string)
@@ -127,9 +105,24 @@ func (d *driver) addProgramHandler(worker *corvo.Worker, name, queue string, pro
 	}, options...)
 }
 
+func (d *driver) addAskingHandler(worker *corvo.Worker, name, queue string, options ...corvo.HandlerOption) {
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
+		r := d.begin(ctx, name, job.Delivery)
+		defer d.write(object{"event": "ended", "worker": r.name})
+		var program []instruction
+		if err := json.Unmarshal(d.outcomeOf(name, r).Return, &program); err != nil {
+			return err
+		}
+		return d.runProgram(ctx, r.name, job, program)
+	}, options...)
+}
+
 func (d *driver) runProgram(ctx context.Context, worker string, job *corvo.Job[any], program []instruction) error {
-	result, err := interpreter{d, worker, job.Delivery, new(sync.Map), new(atomic.Int64), job}.run(ctx, program)
-	return cmp.Or(err, job.SetResult(result))
+	result, err := interpreter{shared: &shared{driver: d, worker: worker, job: job.Delivery, outer: ctx}, writer: job}.run(ctx, program)
+	if err != nil {
+		return err
+	}
+	return job.SetResult(result)
 }
 
 func (p interpreter) run(ctx context.Context, program []instruction) (any, error) {
@@ -142,6 +135,9 @@ func (p interpreter) run(ctx context.Context, program []instruction) (any, error
 		}
 		if i.Return != nil {
 			return i.Return, nil
+		}
+		if i.ReturnEdge != "" {
+			return edgeValues[i.ReturnEdge], nil
 		}
 		if !reflect.ValueOf(i.outcome).IsZero() {
 			return nil, i.end(ctx, p.job)
@@ -160,7 +156,7 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 	case i.Step != "":
 		return p.step(ctx, i)
 	case i.SleepUntilStored != "":
-		until, err := corvo.Step(ctx, i.SleepUntilStored+"/time", func(context.Context, *corvo.StepRun) (time.Time, error) { return i.Time, nil })
+		until, err := corvo.Step(ctx, i.SleepUntilStored+"-time", func(context.Context, *corvo.StepRun) (time.Time, error) { return i.Time, nil })
 		if err != nil {
 			return nil, err
 		}
@@ -185,26 +181,36 @@ func (p interpreter) execute(ctx context.Context, i instruction) (any, error) {
 	case i.Start != "":
 		return p.start(ctx, i)
 	case i.Call != "":
-		return corvo.Call[any](ctx, i.Call, payload(i.Queue, i.Payload), p.childOptions(i)...)
+		return corvo.Call[any](ctx, i.Call, payload(i.Queue, i.Payload), i.Options.list()...)
 	case i.CallAll != "":
-		return p.callAll(ctx, i)
+		payloads := make([]corvo.Payload, len(i.Payloads))
+		for n, one := range i.Payloads {
+			payloads[n] = payload(i.Queue, one)
+		}
+		return corvo.CallAll[any](ctx, i.CallAll, payloads, i.Options.list()...)
 	case i.First != "":
 		return p.first(ctx, i)
 	case i.Patched != "":
-		if isPatched, err := corvo.Patched(ctx, i.Patched); !isPatched {
-			return false, err
-		}
-		return p.run(ctx, i.Program)
+		return p.patched(ctx, i)
+	case i.All != "":
+		return p.all(ctx, i)
+	case i.Map != "":
+		return corvo.Map(ctx, i.Map, i.Items, i.Concurrency, func(ctx context.Context, item json.RawMessage) (any, error) {
+			return interpreter{p.shared, item, p.writer}.run(ctx, i.Program)
+		})
+	case i.Item:
+		return p.item, nil
+	case i.Switch != nil:
+		return p.run(ctx, i.Switch[parse[int]("item", p.item)])
+	case i.Push != nil:
+		p.list = append(p.list, i.Push)
+		return slices.Clone(p.list), nil
 	case i.Parallel != nil:
-		values, errs := p.settle(ctx, i.Parallel)
-		return values, errors.Join(errs...)
-	case i.Settle != nil:
-		values, errs := p.settle(ctx, i.Settle)
-		return values, cmp.Or(errs...)
-	case i.Group != nil:
-		return p.group(ctx, i.Group)
-	case i.Race != nil:
-		return p.race(ctx, i)
+		return p.parallel(ctx, i.Parallel)
+	case i.Outer != nil:
+		return p.run(p.outer, i.Outer)
+	case i.Background != nil:
+		p.begin(context.WithoutCancel(ctx), i.Background)
 	case i.Result != "":
 		child, _ := p.children.Load(i.Result)
 		return child.(*corvo.Child[any]).Result(ctx)
@@ -248,11 +254,11 @@ func (p interpreter) step(ctx context.Context, i instruction) (any, error) {
 		i.Step += fmt.Sprint("-", rand.Uint64())
 	}
 	options := []corvo.StepOption{corvo.WithReserveUSD(i.ReserveUsd)}
-	if i.Uncancellable {
-		options = append(options, corvo.WithUncancellableStep())
+	if i.Irreversible {
+		options = append(options, corvo.Irreversible())
 	}
 	if i.Undo != nil {
-		options = append(options, p.undo(i))
+		options = append(options, corvo.WithUndo(step(i.Undo), i.Undo.Options.list()...))
 	}
 	if i.Attempts != nil {
 		options = append(options, corvo.WithStepAttempts(*i.Attempts))
@@ -261,9 +267,8 @@ func (p interpreter) step(ctx context.Context, i instruction) (any, error) {
 		options = append(options, corvo.WithStepTimeout(i.timeout()))
 	}
 	do := func(ctx context.Context, step *corvo.StepRun) (any, error) {
-		p.driver.write(object{"event": "ran", "worker": p.worker, "step": step.Name, "key": step.Key, "label": i.Label})
-		p.writer = step
-		return p.run(ctx, i.Program)
+		p.driver.write(object{"event": "ran", "worker": p.worker, "step": i.Step, "key": step.Key, "attempt": step.Attempt, "label": i.Label})
+		return interpreter{p.shared, p.item, step}.run(ctx, i.Program)
 	}
 	if i.Returns == "" {
 		return corvo.Step(ctx, i.Step, do, options...)
@@ -275,37 +280,46 @@ func (p interpreter) step(ctx context.Context, i instruction) (any, error) {
 }
 
 func waitFor[T any](ctx context.Context, i instruction) (any, error) {
-	result, arrived, err := corvo.WaitFor[T](ctx, i.WaitFor, i.timeout(), i.Signals...)
-	if !arrived {
-		return value(i.OrElse), err
+	if i.Default != nil {
+		return corvo.WaitForOr(ctx, i.WaitFor, i.timeout(), parse[T]("default", i.Default), i.Signals...)
 	}
-	return result, err
+	return corvo.WaitFor[T](ctx, i.WaitFor, i.timeout(), i.Signals...)
 }
 
 func pause(ctx context.Context, i instruction) error {
+	done := ctx.Done()
 	if i.Stubborn {
-		ctx = context.WithoutCancel(ctx)
+		done = nil
 	}
 	select {
 	case <-time.After(ms(*i.Pause)):
-	case <-ctx.Done():
+		return nil
+	case <-done:
+		return ctx.Err()
 	}
-	return ctx.Err()
 }
 
-func (p interpreter) callAll(ctx context.Context, i instruction) (any, error) {
-	payloads, places := make([]corvo.Payload, len(i.Payloads)), rand.Perm(len(i.Payloads))
-	for n, one := range i.Payloads {
-		if !i.Shuffle {
-			places[n] = n
+func (p interpreter) patched(ctx context.Context, i instruction) (any, error) {
+	isPatched, err := corvo.Patched(ctx, i.Patched)
+	switch {
+	case isPatched:
+		return p.run(ctx, i.Program)
+	case err == nil && i.Else != nil:
+		return p.run(ctx, i.Else)
+	}
+	return false, err
+}
+
+func (p interpreter) all(ctx context.Context, i instruction) (any, error) {
+	values, branches := object{}, corvo.Branches{}
+	for key, program := range i.Branches {
+		branches[key] = func(ctx context.Context) error {
+			value, err := p.run(ctx, program)
+			values[key] = value
+			return err
 		}
-		payloads[places[n]] = payload(i.Queue, one)
 	}
-	results, err := corvo.CallAll[any](ctx, i.CallAll, payloads, p.childOptions(i)...)
-	values := make([]any, len(results))
-	for n := range results {
-		values[n] = results[places[n]]
-	}
+	err := corvo.All(ctx, i.All, branches)
 	return values, err
 }
 
@@ -314,7 +328,7 @@ func (p interpreter) start(ctx context.Context, i instruction) (any, error) {
 	if i.Detached {
 		start = corvo.StartDetached[any]
 	}
-	child, err := start(ctx, i.Start, payload(i.Queue, i.Payload), p.childOptions(i)...)
+	child, err := start(ctx, i.Start, payload(i.Queue, i.Payload), i.Options.list()...)
 	p.children.Store(i.Start, child)
 	return child.ID, err
 }
@@ -332,57 +346,40 @@ func (p interpreter) first(ctx context.Context, i instruction) (any, error) {
 	return encoded(winner), err
 }
 
-// branch is how one of several parallel programs has ended.
-type branch struct {
-	index int
-	value any
-	err   error
+// watchedContext says when somebody begins to wait for it.
+type watchedContext struct {
+	context.Context
+	isWaiting func()
 }
 
-func (p interpreter) fork(ctx context.Context, programs [][]instruction) <-chan branch {
-	ended := make(chan branch, len(programs))
-	for n, program := range programs {
-		go func() {
-			value, err := p.run(ctx, program)
-			ended <- branch{n, value, err}
-		}()
-	}
-	return ended
+func (c watchedContext) Done() <-chan struct{} {
+	c.isWaiting()
+	return c.Context.Done()
 }
 
-func (p interpreter) settle(ctx context.Context, programs [][]instruction) ([]any, []error) {
-	values, errs, ended := make([]any, len(programs)), make([]error, len(programs)), p.fork(ctx, programs)
-	for range programs {
-		b := <-ended
-		values[b.index], errs[b.index] = b.value, b.err
-	}
-	return values, errs
+// begin runs a program in a goroutine, and returns a function that waits for its end. Like the call of an asynchronous function
+// in other languages, it first lets the program run until it has to wait.
+func (p interpreter) begin(ctx context.Context, program []instruction) (wait func() (any, error)) {
+	waiting, isWaiting := context.WithCancel(context.Background())
+	wait = sync.OnceValues(func() (any, error) {
+		defer isWaiting()
+		return p.run(watchedContext{ctx, isWaiting}, program)
+	})
+	go wait()
+	<-waiting.Done()
+	return wait
 }
 
-// group works like errgroup.WithContext.
-func (p interpreter) group(ctx context.Context, programs [][]instruction) (_ any, first error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	values, ended := make([]any, len(programs)), p.fork(ctx, programs)
-	for range programs {
-		b := <-ended
-		if values[b.index] = b.value; b.err != nil && first == nil {
-			first = b.err
-			cancel(first)
-		}
+func (p interpreter) parallel(ctx context.Context, programs [][]instruction) (any, error) {
+	var waits []func() (any, error)
+	for _, program := range programs {
+		waits = append(waits, p.begin(ctx, program))
 	}
-	return values, first
-}
-
-func (p interpreter) race(ctx context.Context, i instruction) (any, error) {
-	racing, cancel := context.WithCancel(ctx)
-	winner := <-p.fork(racing, i.Race)
-	cancel()
-	result, err := object{"winner": winner.index, "value": winner.value}, winner.err
-	if err == nil && winner.index < len(i.Then) {
-		result["then"], err = p.run(ctx, i.Then[winner.index])
+	values, errs := make([]any, len(waits)), make([]error, len(waits))
+	for n, wait := range waits {
+		values[n], errs[n] = wait()
 	}
-	return result, err
+	return values, errors.Join(errs...)
 }
 
 func (p interpreter) try(ctx context.Context, i instruction) (result any, err error) {
@@ -391,15 +388,17 @@ func (p interpreter) try(ctx context.Context, i instruction) (result any, err er
 		err = cmp.Or(finallyErr, err)
 	}()
 	result, caught := p.run(ctx, i.Try)
-	var failed *corvo.StepError
-	var cancelled *corvo.CancelledError
-	if i.Cancellable && errors.As(caught, &cancelled) {
-		failed = &corvo.StepError{Step: cancelled.Step, Reason: corvo.JobCancelled, Key: cancelled.Key}
-	} else if !errors.As(caught, &failed) {
+	var failed *corvo.StepFailed
+	if !errors.As(caught, &failed) || string(failed.Reason) == i.Except {
 		return result, caught
 	}
-	if result, err = p.run(ctx, i.Catch); err != nil || i.Rethrow {
-		return nil, cmp.Or(err, caught)
+	switch result, err = p.run(ctx, i.Catch); {
+	case err != nil:
+		return nil, err
+	case i.Rethrow == true:
+		return nil, caught
+	case i.Rethrow == "wrapped":
+		return nil, fmt.Errorf("wrapped: %w", caught)
 	}
 	if i.Details {
 		return object{"failed": failed.Step, "value": result, "reason": string(failed.Reason), "key": failed.Key}, nil

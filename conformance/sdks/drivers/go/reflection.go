@@ -21,7 +21,8 @@ var optionFunctions = map[string]any{"flow": withFlow}
 
 var callOptionFunctions = map[string]any{
 	"requestId": corvo.WithRequestID, "note": corvo.WithNote, "holdId": corvo.WithHoldID, "fromStep": corvo.WithFromStep,
-	"fromStart": corvo.WithFromStart, "keepSteps": corvo.WithKeepSteps, "force": corvo.WithForce, "ifState": corvo.WithIfState,
+	"asNew": corvo.WithAsNew, "skipUndo": corvo.WithSkipUndo, "undoAnyway": corvo.WithUndoAnyway,
+	"force": corvo.WithForce, "ifState": corvo.WithIfState,
 }
 
 // plainName returns a name of either side in lower case and without its unit.

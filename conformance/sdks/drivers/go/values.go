@@ -190,7 +190,7 @@ func deliveryOf(j *corvo.Delivery) object {
 		"fence": fence(j.Fence), "payload": j.RawPayload, "checkpoint": checkpoint, "tags": tags, "releases": j.Releases,
 		"revisionNote": j.RevisionNote, "agent": encoded(j.Agent), "flow": encoded(j.Flow),
 		"timeLimitMs": j.TimeLimit.Milliseconds(), "idempotencyKey": j.IdempotencyKey, "uniqueKey": j.UniqueKey,
-		"batch": encoded(j.Batch), "enqueuedAt": encoded(j.EnqueuedAt), "dueAt": encoded(j.DueAt),
+		"undoing": encoded(j.Undoing), "batch": encoded(j.Batch), "enqueuedAt": encoded(j.EnqueuedAt), "dueAt": encoded(j.DueAt),
 	})
 }
 

@@ -42,10 +42,18 @@ type workerArgs struct {
 	}
 	Outcome outcome
 	Value   json.RawMessage
+	Edge    string
 	Limit   string
 	Cost    float64
 	Usage   corvo.Usage
 	commitArgs
+}
+
+func (a workerArgs) valueOrEdge() any {
+	if a.Edge != "" {
+		return edgeValues[a.Edge]
+	}
+	return value(a.Value)
 }
 
 type workerOptions struct {
@@ -96,10 +104,11 @@ func (o workerOptions) list() []corvo.WorkerOption {
 }
 
 type outcome struct {
-	Return json.RawMessage
-	Throw  *string
-	Crash  *string
-	Retry  *struct {
+	Return     json.RawMessage
+	ReturnEdge string
+	Throw      *string
+	Crash      *string
+	Retry      *struct {
 		AfterMs float64
 		Cause   string
 	}
@@ -131,6 +140,8 @@ func (i iteration) sdk() corvo.Iteration {
 // end is what the handler returns.
 func (o outcome) end(ctx context.Context, delivery *corvo.Delivery) error {
 	switch {
+	case o.ReturnEdge != "":
+		return delivery.SetResult(edgeValues[o.ReturnEdge])
 	case o.Throw != nil:
 		return errors.New(*o.Throw)
 	case o.Crash != nil:
@@ -168,10 +179,10 @@ func init() {
 		"handle":  withWorker(func(d *driver, worker *corvo.Worker, a workerArgs) { d.addHandler(worker, a.Worker, a.Queue) }),
 		"finish":  withRun(func(r *run, a workerArgs) (any, error) { r.outcome <- a.Outcome; return object{}, nil }),
 		"checkpoint": withRun(func(r *run, a workerArgs) (any, error) {
-			return object{}, r.delivery.Checkpoint(r.ctx, value(a.Value))
+			return object{}, r.delivery.Checkpoint(r.ctx, a.valueOrEdge())
 		}),
 		"progress": withRun(func(r *run, a workerArgs) (any, error) {
-			return object{}, r.delivery.Progress(r.ctx, value(a.Value))
+			return object{}, r.delivery.Progress(r.ctx, a.valueOrEdge())
 		}),
 		"usage": withRun(func(r *run, a workerArgs) (any, error) {
 			over, err := r.delivery.Usage(r.ctx, a.Usage)
@@ -184,7 +195,6 @@ func init() {
 			return object{}, nil // the handler waits already, and holds up no other goroutine
 		}),
 	}
-	workerVerbs["workInHelper"] = (*driver).workInHelper
 	// `commit` of a client has an ID, that of a worker a run.
 	byID := clientVerbs["commit"]
 	workerVerbs["commit"] = func(d *driver, raw json.RawMessage) (any, error) {
@@ -391,7 +401,7 @@ func (d *driver) outcomeOf(worker string, r *run) (o outcome) {
 	select {
 	case o = <-r.outcome:
 	case <-r.ctx.Done():
-		reason := object{"event": "cancelled", "worker": worker, "run": r.name}
+		reason := object{"event": "cancelled", "worker": worker, "run": r.name, "reason": "LEASE_LOST"}
 		var cause *corvo.Error
 		if errors.As(context.Cause(r.ctx), &cause) {
 			reason["reason"] = string(cause.Reason)

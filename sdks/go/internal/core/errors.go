@@ -7,8 +7,6 @@ import (
 	"errors"
 	"strings"
 	"time"
-
-	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
 )
 
 // Reason is corvo.Reason.
@@ -53,7 +51,6 @@ type Error struct {
 	cause error
 	// afterUnknown is true if the server rejected the last try, but an earlier try may have taken effect.
 	afterUnknown bool
-	stepAction   corvov1.StepAction
 }
 
 // Enqueued is corvo.Enqueued.
@@ -118,15 +115,6 @@ func AfterUnknown(e Error) *Error {
 // CausedBy returns e with a cause, which its method Unwrap returns.
 func CausedBy(cause error, e Error) *Error {
 	e.cause = cause
-	return &e
-}
-
-// StepAction is what the worker has to do if this error has rejected an update of a job's steps.
-func StepAction(e *Error) corvov1.StepAction { return e.stepAction }
-
-// WithStepAction returns e with a [StepAction].
-func WithStepAction(action corvov1.StepAction, e Error) *Error {
-	e.stepAction = action
 	return &e
 }
 

@@ -44,6 +44,7 @@ type Client struct {
 	Worker corvov1connect.WorkerServiceClient
 	Events corvov1connect.EventServiceClient
 	Output corvov1connect.OutputServiceClient
+	Step   corvov1connect.StepServiceClient
 
 	auth corvov1connect.AuthServiceClient
 	// frames sends a single frame as a unary call to the path of the stream.
@@ -74,6 +75,7 @@ func New(o Options) (*Client, error) {
 	}
 	c.Worker, c.auth = Service(c, corvov1connect.NewWorkerServiceClient), Service(c, corvov1connect.NewAuthServiceClient)
 	c.Events, c.Output = Service(c, corvov1connect.NewEventServiceClient), Service(c, corvov1connect.NewOutputServiceClient)
+	c.Step = Service(c, corvov1connect.NewStepServiceClient)
 	c.frames = connect.NewClient[Frame, FrameResponse](c.connector, framesURL, sendLimit)
 	servers.serves, servers.proxy = c.serves, c.connector.proxy
 	if o.FollowsLeader {

@@ -90,15 +90,18 @@ func (w *Worker) confirmed(ctx context.Context, jobs []*corvov1.FetchBatchJob) (
 			return nil, transport.ToError(ctx, err)
 		}
 		for _, job := range part {
-			if said := answer.Jobs[job.JobId]; said == nil || !IsLost(said) {
+			switch said := answer.Jobs[job.JobId]; {
+			case said == nil || !IsLost(said):
 				kept = append(kept, job)
+			case said.Stop != corvov1.StopCause_STOP_CAUSE_UNSPECIFIED: // the lease lasts until a report, even a rejected one
+				_, _ = transport.Call(ctx, w.client, w.client.Worker.Release, &corvov1.ReleaseRequest{JobId: job.JobId, Fence: job.Fence, Unstarted: true})
 			}
 		}
 	}
 	return kept, nil
 }
 
-// IsLost reports whether the response to a heartbeat says that the job no longer belongs to this worker.
+// IsLost reports whether the response to a heartbeat says that the work on a job should stop.
 func IsLost(job *corvov1.HeartbeatJobResponse) bool {
 	// If a budget has just stopped the job, the server still says "ok", but does not renew the lease.
 	return job.Status != "ok" || (job.BudgetExceeded && job.LeaseExpiresAt == nil)

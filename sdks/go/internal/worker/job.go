@@ -17,16 +17,16 @@ type Job struct {
 	// Cancel cancels the handler's context. It is nil until the handler starts.
 	Cancel context.CancelCauseFunc
 
-	worker         *Worker
-	id             string
-	fence          uint64
-	leaseSeconds   int32
-	usesLimits     bool
-	outputPosition string // describes the text and data of earlier executions
+	worker       *Worker
+	id           string
+	fence        uint64
+	leaseSeconds int32
+	usesLimits   bool
 
 	// The worker's mutex guards these fields.
 	state jobState
 	slot  slotUse
+	stuck *time.Timer // is set once the handler should return
 
 	mu             sync.Mutex
 	output         *outputBuffer // nil until the handler writes something
@@ -49,9 +49,11 @@ type Attempt interface {
 	GiveUp()
 	// CutOff ends the attempt of a handler that has ignored GiveUp.
 	CutOff() Ending
+	// Abandon ends the attempt of a handler that is stuck.
+	Abandon() Ending
 	// ReleaseUnstarted and FailResult tell the server of an outcome that the handler has not chosen, and forget the job.
 	ReleaseUnstarted()
-	FailResult(why string, isInvalid bool)
+	FailResult(ack *corvov1.AckBatchItem, why string, isInvalid bool)
 }
 
 // Ending says how the server learns of an attempt's outcome. One of its fields is set.
@@ -64,7 +66,8 @@ type Ending struct {
 
 // Trial is the end of an attempt that package corvotest has run.
 type Trial struct {
-	// Outcome is "complete", "fail", "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue", "hold" or "suspend".
+	// Outcome is "complete", "fail", "retry", "discard", "snooze", "cancel", "release", "rate_limited", "continue" or "hold". It is
+	// empty if the job cannot run without a server.
 	Outcome string
 	Err     error
 	// Delay is that of "snooze", "retry" and "rate_limited".
@@ -103,7 +106,7 @@ const (
 	stateLost                     // belongs to another worker, or was cancelled
 )
 
-// slotUse says whether a job's handler is running. A handler can outlast its attempt, for example after its time limit.
+// slotUse says whether a job's handler is running. A handler can outlast its attempt, for example after its lease has expired.
 type slotUse int
 
 const (

@@ -1,10 +1,9 @@
 package worker
 
-// This file lets a worker learn at once that the server has taken a job away from it, for example because the job was
-// cancelled. The job's limits and sequence are already free then, so its handler should not run until the next heartbeat.
+// This file lets a worker learn at once that the server wants a handler to stop, or that a running job's steps have changed.
 //
 // While a job runs for longer than a moment, the worker keeps a long poll open. The response only says that something has
-// changed, and an early heartbeat then finds out which jobs to stop.
+// changed, and an early heartbeat then finds out what it was.
 
 import (
 	"context"

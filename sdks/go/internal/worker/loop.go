@@ -145,6 +145,7 @@ func (w *Worker) addFetch(f *transport.Frame, count, free int) {
 	w.queues.fill(f)
 	f.WorkerId, f.Hostname, f.LeaseDuration = w.o.WorkerID, w.o.Hostname, core.Seconds(w.o.Lease)
 	f.FetchCount, f.FreeSlots = int32(count), proto.Uint32(uint32(free))
+	f.StopGraceMs = proto.Uint32(uint32(core.Milliseconds(w.o.StuckGrace)))
 	w.fetching = f
 }
 
@@ -216,7 +217,7 @@ func (w *Worker) sendAcks(f *transport.Frame, acks []pendingAck) {
 	case err == nil:
 		w.acknowledged(acks, response)
 	case core.RejectsContent(err):
-		w.task(func() { acks[0].job.Attempt.FailResult(err.Message, true) })
+		w.task(func() { acks[0].job.Attempt.FailResult(acks[0].item, err.Message, true) })
 	case w.Over.Err() == nil:
 		w.Abort(err)
 		for _, ack := range acks {
@@ -330,7 +331,7 @@ func (w *Worker) acknowledged(acks []pendingAck, response *transport.FrameRespon
 			if outcome == corvov1.AckOutcome_ACK_OUTCOME_REFUSED && len(rejections) > 0 {
 				why, rejections = rejections[0].Message, rejections[1:]
 			}
-			w.task(func() { j.Attempt.FailResult(why, outcome == corvov1.AckOutcome_ACK_OUTCOME_REFUSED) })
+			w.task(func() { j.Attempt.FailResult(acks[i].item, why, outcome == corvov1.AckOutcome_ACK_OUTCOME_REFUSED) })
 		default:
 			w.Forget(j)
 			w.emit(Event{Type: eventAckRefused, Job: j, Err: ackReason(outcome)})

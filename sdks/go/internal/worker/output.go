@@ -4,7 +4,6 @@ package worker
 // that the server rejects never fails the job.
 
 import (
-	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -30,42 +29,26 @@ func (j *Job) openOutput() *outputBuffer {
 		return nil
 	}
 	if j.output == nil {
-		j.output = &outputBuffer{job: j, sending: make(chan struct{}, 1), own: newOwnOutput(j.outputPosition)}
+		j.output = &outputBuffer{job: j, sending: make(chan struct{}, 1)}
 	}
 	return j.output
 }
 
-// AddOutput buffers an entry. For the entry of a step, stepHasOutput records whether the step has written text or data.
-// Outside of steps, it is nil.
-func (j *Job) AddOutput(entry *corvov1.OutputEntry, step string, stepHasOutput *bool) {
+// AddOutput buffers an entry. hasOutput records whether its step, or the handler outside of steps, has written text or data. The
+// first such entry replaces those of earlier attempts. A replayed entry is not sent, because the server already has it.
+func (j *Job) AddOutput(entry *corvov1.OutputEntry, hasOutput *bool, isReplayed bool) {
 	b := j.openOutput()
 	if b == nil {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch isLog := entry.Kind == corvov1.OutputKind_OUTPUT_KIND_LOG; {
-	case stepHasOutput != nil && *stepHasOutput && entry.Kind == corvov1.OutputKind_OUTPUT_KIND_TEXT && entry.Text == "":
-		// An empty text is only useful as a reset.
-	case stepHasOutput != nil:
-		entry.Step, entry.Reset_, *stepHasOutput = step, !isLog && !*stepHasOutput, *stepHasOutput || !isLog
-		b.add(positionedEntry{OutputEntry: entry})
-	case isLog:
-		b.add(positionedEntry{OutputEntry: entry})
-	default:
-		b.own.write(entry, b.add)
+	if entry.Kind != corvov1.OutputKind_OUTPUT_KIND_LOG {
+		entry.Reset_, *hasOutput = !*hasOutput, true
 	}
-}
-
-// RewriteOutput replaces the text and data of earlier executions if the handler has ended with less than they wrote.
-func (j *Job) RewriteOutput() {
-	if j.outputPosition == "" {
-		return
-	}
-	if b := j.openOutput(); b != nil {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		b.own.rewrite(b.add)
+	isEmpty := entry.Kind == corvov1.OutputKind_OUTPUT_KIND_TEXT && entry.Text == "" && !entry.Reset_
+	if !isReplayed && !isEmpty {
+		b.add(entry)
 	}
 }
 
@@ -78,21 +61,19 @@ type outputBuffer struct {
 	hasDropped bool
 
 	mu       sync.Mutex
-	entries  []positionedEntry
+	entries  []*corvov1.OutputEntry
 	bytes    int
 	hasTimer bool
-	own      ownOutput
 }
 
-func entryBytes(entry positionedEntry) int {
+func entryBytes(entry *corvov1.OutputEntry) int {
 	return core.BytesPerElement + len(entry.Step) + len(entry.Text) + len(entry.DataJson)
 }
 
 // add appends an entry to the unsent output. The caller holds b.mu.
-func (b *outputBuffer) add(entry positionedEntry) {
+func (b *outputBuffer) add(entry *corvov1.OutputEntry) {
 	if last := len(b.entries) - 1; last >= 0 && canJoin(b.entries[last], entry) {
 		b.entries[last].Text += entry.Text
-		b.entries[last].position = entry.position
 		b.bytes += len(entry.Text)
 		return
 	}
@@ -106,7 +87,7 @@ func (b *outputBuffer) add(entry positionedEntry) {
 	}
 }
 
-func canJoin(last, next positionedEntry) bool {
+func canJoin(last, next *corvov1.OutputEntry) bool {
 	return last.Kind == corvov1.OutputKind_OUTPUT_KIND_TEXT && next.Kind == last.Kind && next.Step == last.Step &&
 		!next.Reset_ && len(last.Text)+len(next.Text) <= joinedBytesMax
 }
@@ -137,12 +118,7 @@ func (b *outputBuffer) send() {
 	b.mu.Unlock()
 	for j, w := b.job, b.job.worker; len(entries) > 0; {
 		count, bytes := core.BatchPrefix(entries, entryBytes)
-		chunk := &corvov1.OutputChunk{JobId: j.id, Fence: j.fence, Offset: b.sent}
-		var position outputPosition
-		for _, entry := range entries[:count] {
-			chunk.Entries, position = append(chunk.Entries, entry.OutputEntry), cmp.Or(entry.position, position)
-		}
-		chunk.Position = position.String()
+		chunk := &corvov1.OutputChunk{JobId: j.id, Fence: j.fence, Offset: b.sent, Entries: entries[:count]}
 		entries, b.sent = entries[count:], b.sent+uint32(count)
 		result, err := w.outputChunks.Do(w.Over, chunk, bytes)
 		if result.GetError() != nil {

@@ -68,6 +68,9 @@ func (w *Worker) Returned(j *Job, end Ending, took time.Duration, isGoexit bool)
 		w.running--
 	}
 	j.slot = slotNone
+	if j.stuck != nil {
+		j.stuck.Stop()
+	}
 	if j.state == stateRunning {
 		w.settle(j, end)
 	}
@@ -98,7 +101,7 @@ func (w *Worker) settle(j *Job, end Ending) {
 	w.taskLocked(end.Report)
 }
 
-// Settle starts to tell the server how an attempt has ended, after [Worker.Detach].
+// Settle starts to tell the server how an attempt has ended.
 func (w *Worker) Settle(j *Job, end Ending) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -106,15 +109,15 @@ func (w *Worker) Settle(j *Job, end Ending) {
 	w.changed()
 }
 
-// Detach makes the worker ignore what a running handler returns. It reports false if the attempt has already ended.
-func (w *Worker) Detach(j *Job) bool {
+// AskToStop releases a job whose handler has not started. It reports whether the handler is running.
+func (w *Worker) AskToStop(j *Job) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	isRunning := j.state == stateRunning
-	if isRunning {
-		j.state = stateFinished
+	if at := slices.Index(w.ready, j); at >= 0 {
+		w.ready = slices.Delete(w.ready, at, at+1)
+		w.releaseUnstarted(j)
 	}
-	return isRunning
+	return j.state == stateRunning
 }
 
 // Drop marks a job as lost, so that it neither starts nor reports an outcome. It reports false if the attempt has already ended.
@@ -129,10 +132,15 @@ func (w *Worker) Drop(j *Job) bool {
 	return isOpen
 }
 
-// WatchStuck gives the slot of a cancelled handler to another job if the handler has not returned after the grace period.
-// Go cannot stop a goroutine, so the handler itself keeps running.
+// WatchStuck starts the grace period of a handler that should return. After it, the slot goes to another job, and an attempt that
+// still has its lease is abandoned. Go cannot stop a goroutine, so the handler itself keeps running.
 func (w *Worker) WatchStuck(j *Job, reason error) {
-	time.AfterFunc(w.o.StuckGrace, func() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if j.slot != slotTaken || j.stuck != nil {
+		return
+	}
+	j.stuck = time.AfterFunc(w.o.StuckGrace, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if j.slot != slotTaken {
@@ -141,6 +149,10 @@ func (w *Worker) WatchStuck(j *Job, reason error) {
 		j.slot = slotLost
 		w.running--
 		w.stuck++
+		if j.state == stateRunning {
+			j.state = stateFinished
+			w.taskLocked(func() { w.Settle(j, j.Attempt.Abandon()) })
+		}
 		w.ensureRunner()
 		w.changed()
 		w.taskLocked(func() { w.emit(Event{Type: eventStuck, Job: j, Err: reason}) })

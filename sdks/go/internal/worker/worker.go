@@ -8,7 +8,7 @@
 //   - slots.go runs handlers
 //   - output.go sends what handlers write to their job's output
 //   - heartbeats.go renews leases
-//   - lease_watch.go learns of cancelled jobs between two heartbeats
+//   - lease_watch.go learns of requests to stop and of changed steps between two heartbeats
 package worker
 
 import (
@@ -110,7 +110,7 @@ func (w *Worker) newJob(job *corvov1.FetchBatchJob, now time.Time) *Job {
 	}
 	j := accept(job)
 	j.worker, j.FetchedAt, j.id, j.fence, j.leaseSeconds = w, now, job.JobId, job.Fence, job.LeaseDuration
-	j.usesLimits, j.outputPosition = len(job.Flow.GetLimits()) > 0, job.OutputPosition
+	j.usesLimits = len(job.Flow.GetLimits()) > 0
 	return j
 }
 

@@ -1,4 +1,4 @@
-package corvo
+package steps
 
 import (
 	"slices"
@@ -10,8 +10,8 @@ import (
 )
 
 func TestTheStepCacheEvictsTheLeastRecentlyUsedJob(t *testing.T) {
-	var cache stepCache
-	result := strings.Repeat("x", stepCacheBytesMax/3)
+	var cache cache
+	result := strings.Repeat("x", cacheBytesMax/3)
 	for _, id := range []string{"a", "b", "a", "c"} {
 		records := cache.take(id)
 		records.put(&corvov1.StepRecord{Name: "step", ResultJson: result})

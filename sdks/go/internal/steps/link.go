@@ -1,0 +1,109 @@
+package steps
+
+// This file is a worker's connection to the server's StepService. The updates of all its jobs share requests.
+
+import (
+	"context"
+	"time"
+
+	corvov1 "corvo.dev/corvo/gen/go/corvo/v1"
+	"corvo.dev/corvo/internal/core"
+	"corvo.dev/corvo/internal/transport"
+	"corvo.dev/corvo/internal/worker"
+	"google.golang.org/protobuf/proto"
+)
+
+// Link is what the executions of one worker share.
+type Link struct {
+	client  *transport.Client
+	worker  *worker.Worker
+	cache   cache
+	updates core.Batcher[*corvov1.StepUpdate, *corvov1.StepUpdateResult]
+}
+
+// NewLink returns the link of a worker.
+func NewLink(client *transport.Client, w *worker.Worker) *Link {
+	l := &Link{client: client, worker: w}
+	l.updates.Send, l.updates.InFlightMax = l.write, 2
+	return l
+}
+
+// write sends the updates of many jobs, and keeps retrying during an outage.
+func (l *Link) write(updates []*corvov1.StepUpdate) ([]*corvov1.StepUpdateResult, *core.Error) {
+	response, err := transport.CallUntilDone(l.worker.Over, l.client, l.client.Step.WriteSteps, &corvov1.WriteStepsRequest{Updates: updates})
+	if err != nil {
+		return nil, transport.ToError(l.worker.Over, err)
+	}
+	return response.Results, nil
+}
+
+// update sends one job's update, and sends it again for as long as that may help. The result has an action even after an error.
+func (l *Link) update(ctx context.Context, update *corvov1.StepUpdate) (*corvov1.StepUpdateResult, *core.Error) {
+	encoded, invalidText := proto.Marshal(update)
+	if invalidText != nil { // it would fail a request that other jobs share
+		return &corvov1.StepUpdateResult{Action: corvov1.StepAction_STEP_ACTION_PARK}, core.Invalid("a name", "is not valid UTF-8")
+	}
+	bytes := len(encoded) + core.BytesPerElement*(len(update.Finish)+len(update.Start))
+	for failures := 0; ; failures++ {
+		result, err := l.updates.Do(ctx, update, bytes)
+		if err != nil {
+			result = &corvov1.StepUpdateResult{Action: actionAfter(err)}
+		} else if result.Error != nil {
+			err = transport.FrameError(result.Error)
+			err.RetryAfter = time.Duration(result.RetryAfterMs) * time.Millisecond
+		}
+		mayResend := result.Action == corvov1.StepAction_STEP_ACTION_RESEND && l.client.Life.Err() == nil
+		if err == nil || !mayResend || !l.worker.RetryLater(ctx, "step", err, failures) {
+			return result, err
+		}
+	}
+}
+
+// actionAfter chooses the action for a request that has failed as a whole, so that the server has not named one.
+func actionAfter(err *core.Error) corvov1.StepAction {
+	switch {
+	case err.Retryable() || err.OutcomeUnknown() || err.Reason == "MEMORY_FULL" || err.Reason == "DISK_FULL":
+		return corvov1.StepAction_STEP_ACTION_RESEND
+	case core.RejectsContent(err) || err.Reason == core.PayloadTooLarge:
+		return corvov1.StepAction_STEP_ACTION_PARK
+	}
+	return corvov1.StepAction_STEP_ACTION_UNSPECIFIED
+}
+
+// reply is the server's complete answer to an update.
+type reply struct {
+	action      corvov1.StepAction
+	err         *core.Error
+	run         []string
+	records     []*Record // in the order of their changes
+	cursor      string
+	isRestarted bool // the records replace all earlier ones
+}
+
+// exchange sends an update, and reads the records that did not fit into its result. A branch must see all of them or none,
+// because the outcomes would otherwise reach it out of order.
+func (l *Link) exchange(ctx context.Context, update *corvov1.StepUpdate) reply {
+	result, err := l.update(ctx, update)
+	r := reply{action: result.Action, err: err, run: result.Run, records: result.Steps, cursor: result.Cursor}
+	if err != nil || !result.HasMore || r.action != corvov1.StepAction_STEP_ACTION_UNSPECIFIED {
+		return r
+	}
+	for hasMore := true; hasMore; {
+		request := &corvov1.ListStepsRequest{JobId: update.JobId, Cursor: r.cursor}
+		page, err := transport.CallUntilDone(ctx, l.client, l.client.Step.ListSteps, request)
+		if err != nil {
+			return reply{err: transport.ToError(ctx, err)}
+		}
+		if page.Restarted {
+			r.records, r.isRestarted = nil, true
+		}
+		r.records, r.cursor, hasMore = append(r.records, page.Steps...), page.Cursor, page.HasMore
+	}
+	// A read may come from a node that is behind, whereas an update always reflects every earlier write.
+	rest := l.exchange(ctx, &corvov1.StepUpdate{JobId: update.JobId, Fence: update.Fence, Cursor: r.cursor})
+	if !rest.isRestarted {
+		rest.records, rest.isRestarted = append(r.records, rest.records...), r.isRestarted
+	}
+	rest.run = r.run
+	return rest
+}
