@@ -10,31 +10,38 @@ import pytest
 if TYPE_CHECKING:
     from corvo.testing import DevServer
 
-_shared: list[DevServer] = []
+_shared: dict[bool, DevServer] = {}
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Declares the mark that sets the server's options."""
+    config.addinivalue_line("markers", "corvo(force_replay=True): the options of the fixture corvo_server")
 
 
 @pytest.fixture
-def corvo_server() -> Iterator[DevServer]:
+def corvo_server(request: pytest.FixtureRequest) -> Iterator[DevServer]:
     """A server with a virtual clock, and a namespace of its own for each test.
 
     `client = corvo_server.connect()`, `await corvo_server.advance(days=1)`. Tests share one server, until one of them
-    moves its clock.
+    moves its clock. It makes a handler with steps start again after every outcome, unless the test has the mark
+    `@pytest.mark.corvo(force_replay=False)`.
     """
     from corvo.testing import DevServer  # noqa: PLC0415
 
-    if not _shared:
-        _shared.append(DevServer())
-    server = _shared[0]
+    mark = request.node.get_closest_marker("corvo")
+    force_replay = mark.kwargs.get("force_replay", True) if mark else True
+    if force_replay not in _shared:
+        _shared[force_replay] = DevServer(force_replay=force_replay)
+    server = _shared[force_replay]
     server.new_namespace()
     try:
         yield server
     finally:
         if server.moved:
-            _shared.remove(server)
-            server.stop()
+            _shared.pop(force_replay).stop()
 
 
 def pytest_unconfigure() -> None:
     """Stops the server at the end of the run."""
     while _shared:
-        _shared.pop().stop()
+        _shared.popitem()[1].stop()

@@ -4,77 +4,82 @@ from __future__ import annotations
 
 import asyncio
 import logging
-import math
-import random
 import time
 import uuid
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
 from itertools import count
 from typing import Any
 
-from words import keywords, options, outcome, usage, view
+from words import EDGE_VALUES, clean, ending, keywords, options, usage, view
 
 import corvo
 
 Args = dict[str, Any]
+_background: set[asyncio.Task[Any]] = set()
 logger = logging.getLogger("program")
 logger.addHandler(corvo.LogHandler())
 _LEAVES = object()
-_OPTIONS = ("timeoutMs", "signal", "signals", "detached", "payloadMayVary", "uncancellable")
+_OPTIONS = ("timeoutMs", "signal", "signals", "detached", "default", "irreversible", "reserveUsd", "concurrency")
 _planned_failures: Counter[str] = Counter()
-_EDGE_VALUES = {"nan": math.nan, "infinity": math.inf, "opaque": {1}, "odd keys": {1: 1}, "function": print}
 
 
 @dataclass
 class Interpreter:
-    """One run of a handler. `report` sends an event to the runner, and `wait` waits for the runner's `finish`."""
+    """One branch or function in one run of a handler.
+
+    `report` sends an event to the runner, and `wait` waits for the runner's `finish`. `outer` is the handler's own job.
+    """
 
     job: corvo.Job[Any]
+    outer: corvo.Job[Any]
     report: Callable[[Args], None]
     wait: Callable[[str], Awaitable[Any]]
+    step: corvo.StepRun | None = None
+    item: Any = None
     children: dict[str, corvo.Child[Any]] = field(default_factory=dict)
     counter: Iterator[int] = field(default_factory=count)
+    shared: list[Any] = field(default_factory=list)
 
-    async def run(self, program: list[Args], step: corvo.StepRun | None = None) -> Any:
+    async def run(self, program: list[Args]) -> Any:
         values = []
         for instruction in program:
-            value = await self._execute(instruction, step)
+            value = await self._execute(instruction)
             if value is _LEAVES:
-                result = await self.wait(instruction["wait"]) if "wait" in instruction else outcome(instruction)
-                if isinstance(result, corvo.Outcome):
-                    raise result
-                return result
+                return await self.wait(instruction["wait"]) if "wait" in instruction else ending(instruction)
             values.append(value)
         return values
 
-    async def _execute(self, instruction: Args, step: corvo.StepRun | None) -> Any:
-        job, program = self.job, instruction.get("program", [])
+    def _branch(self, program: list[Args], item: Any, job: corvo.Job[Any]) -> Awaitable[Any]:
+        return replace(self, job=job, item=item).run(program)
+
+    async def _execute(self, instruction: Args) -> Any:
+        job, step, program = self.job, self.step, instruction.get("program", [])
         given = keywords({k: v for k, v in instruction.items() if k in _OPTIONS})
         given |= options(instruction.get("options"))
         kind = int if "returns" in instruction else Any
-        if "undo" in instruction:
-            given["undo"] = partial(self._undo, instruction)
         match instruction:
             case {"step": name}:
                 if suffix := instruction.get("suffix"):
                     name += f"-{next(self.counter) if suffix == 'counter' else uuid.uuid4().hex}"
-                given |= {"reserve_usd": instruction.get("reserveUsd", 0), "max_attempts": instruction.get("attempts")}
-                return await job.step(name, lambda inner: self._function(instruction, inner), returns=kind, **given)
+                if undo := instruction.get("undo"):
+                    given["undo"] = corvo.Undo(undo["queue"], undo.get("payload"), **options(undo.get("options")))
+                function = partial(self._function, name, instruction)
+                return await job.step(name, function, returns=kind, max_attempts=instruction.get("attempts"), **given)
             case {"sleepUntilStored": name, "time": text}:
-                return await job.sleep_until(name, await job.step(f"{name}/time", lambda: datetime.fromisoformat(text)))
+                return await job.sleep_until(name, await job.step(f"{name}-time", lambda: datetime.fromisoformat(text)))
             case {"edge": name}:
-                return _EDGE_VALUES[name]
+                return EDGE_VALUES[name]
             case {"sleep": name, "until": until}:
                 return await job.sleep_until(name, datetime.fromisoformat(until))
             case {"sleep": name, "ms": ms}:
                 return await job.sleep(name, ms / 1000)
             case {"waitFor": name}:
-                return await job.wait_for(name, kind, default=instruction.get("orElse"), **given)
+                return await job.wait_for(name, kind, **given)
             case {"approval": name, "question": question}:
                 return view(await job.approval(name, question, **given))
             case {"start": name, "queue": queue}:
@@ -83,32 +88,35 @@ class Interpreter:
             case {"call": name, "queue": queue}:
                 return await job.call(name, queue, instruction.get("payload"), **given)
             case {"callAll": name, "queue": queue, "payloads": payloads}:
-                order = list(range(len(payloads)))
-                if instruction.get("shuffle"):
-                    random.shuffle(order)
-                results = await job.call_all(name, queue, [payloads[at] for at in order], **given)
-                return [result for _, result in sorted(zip(order, results, strict=True), key=lambda pair: pair[0])]
+                return await job.call_all(name, queue, payloads, **given)
             case {"result": name}:
                 return await self.children[name].result()
             case {"first": name}:
                 children = [self.children[one] for one in instruction.get("children", [])]
                 return view(await job.first(name, children=children, **given))
             case {"patched": name}:
-                return await job.patched(name) and await self.run(program, step)
+                if await job.patched(name):
+                    return await self.run(program)
+                return "else" in instruction and await self.run(instruction["else"])
+            case {"all": name, "branches": branches}:
+                return await job.all(name, {k: partial(self._branch, branches[k], self.item) for k in sorted(branches)})
+            case {"map": name, "items": items}:
+                return await job.map(name, items, partial(self._branch, program), **given)
+            case {"item": _}:
+                return self.item
+            case {"switch": programs}:
+                return await self.run(programs[self.item])
+            case {"push": value}:
+                self.shared.append(value)
+                return list(self.shared)
             case {"parallel": programs}:
-                return await asyncio.gather(*(self.run(one, step) for one in programs))
-            case {"group": programs}:
-                return await self._group(programs, step)
-            case {"settle": programs}:
-                values = await asyncio.gather(*(self.run(one, step) for one in programs), return_exceptions=True)
-                if error := next((value for value in values if isinstance(value, BaseException)), None):
-                    raise error
-                return values
-            case {"race": programs}:
-                winner, value = await self._race(programs, step)
-                then = instruction.get("then", [])
-                following = await self.run(then[winner], step) if winner < len(then) else None
-                return {"winner": winner, "value": value, "then": following}
+                return await asyncio.gather(*map(self.run, programs))
+            case {"outer": inner}:
+                return await replace(self, job=self.outer).run(inner)
+            case {"background": inner}:
+                _background.add(task := asyncio.create_task(self._ignoring_errors(inner)))
+                task.add_done_callback(_background.discard)
+                return await asyncio.sleep(0)  # Now it has begun.
             case {"pause": ms}:
                 return await _pause(ms / 1000, is_stubborn=instruction.get("stubborn", False))
             case {"failFirst": times}:
@@ -121,16 +129,14 @@ class Interpreter:
                 return "x" * length
             case {"try": _}:
                 try:
-                    return await self._try(instruction, step)
+                    return await self._try(instruction)
                 finally:
-                    await self.run(instruction.get("finally", []), step)
+                    await self.run(instruction.get("finally", []))
             case {"catchAll": attempted}:
                 try:
-                    return await self.run(attempted, step)
+                    return await self.run(attempted)
                 except BaseException:  # noqa: BLE001 - this is the mistake that the cases test
-                    with suppress(BaseException):
-                        return await self.run(instruction.get("catch", []), step)
-                    return None
+                    return await self._ignoring_errors(instruction.get("catch", []))
                 finally:
                     self.report({"event": "finally"})
             case {"write": text}:
@@ -143,47 +149,28 @@ class Interpreter:
                 return logger.warning(text)
         return _LEAVES
 
-    async def _try(self, instruction: Args, step: corvo.StepRun | None) -> Any:
-        caught = (corvo.StepFailed, corvo.JobCancelled) if instruction.get("cancellable") else (corvo.StepFailed,)
+    async def _ignoring_errors(self, program: list[Args]) -> Any:
+        with suppress(BaseException):
+            return await self.run(program)
+
+    async def _try(self, instruction: Args) -> Any:
         try:
-            return await self.run(instruction["try"], step)
-        except caught as failure:
-            value = await self.run(instruction.get("catch", []), step)
+            return await self.run(instruction["try"])
+        except corvo.StepFailed as failure:
+            if failure.reason == instruction.get("except"):
+                raise
+            value = await self.run(instruction.get("catch", []))
+            if instruction.get("rethrow") == "wrapped":
+                raise RuntimeError(f"wrapped: {failure}") from failure
             if instruction.get("rethrow"):
                 raise
-            details = {"reason": failure.reason, "key": failure.key} if instruction.get("details") else {}
+            details = clean({"reason": failure.reason, "key": failure.key}) if instruction.get("details") else {}
             return {"failed": failure.step, "value": value, **details}
 
-    async def _group(self, programs: list[list[Args]], step: corvo.StepRun | None) -> list[Any]:
-        try:
-            async with asyncio.TaskGroup() as group:
-                tasks = [group.create_task(self.run(one, step)) for one in programs]
-        except ExceptionGroup as errors:
-            raise errors.exceptions[0] from None
-        return [task.result() for task in tasks]
-
-    async def _race(self, programs: list[list[Args]], step: corvo.StepRun | None) -> tuple[int, Any]:
-        tasks = [asyncio.create_task(self.run(one, step)) for one in programs]
-        try:
-            done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            for task in tasks:
-                task.cancel()
-        winner = min(map(tasks.index, done))
-        return winner, tasks[winner].result()
-
-    async def _undo(self, instruction: Args, undo: corvo.UndoRun) -> Any:
-        name = instruction.get("callAll") or undo.name.removesuffix("~undo")
-        event = {"event": "undid", "step": name, "key": undo.key, "originalKey": undo.original_key}
-        label = {"label": instruction["label"]} if "label" in instruction else {}
-        child = {"childId": undo.child_id, "payload": undo.payload} if undo.child_id else {}
-        self.report({**event, "completed": undo.completed, "result": undo.result, **label, **child})
-        return await self.run(instruction["undo"], undo)
-
-    async def _function(self, instruction: Args, step: corvo.StepRun) -> Any:
-        label = {"label": instruction["label"]} if "label" in instruction else {}
-        self.report({"event": "ran", "step": step.name, "key": step.key, **label})
-        return await self.run(instruction.get("program", []), step)
+    async def _function(self, name: str, instruction: Args, step: corvo.StepRun) -> Any:
+        event = {"event": "ran", "step": name, "key": step.key, "attempt": step.attempt}
+        self.report(clean({**event, "label": instruction.get("label")}))
+        return await replace(self, step=step).run(instruction.get("program", []))
 
 
 async def _pause(seconds: float, *, is_stubborn: bool) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 import traceback
 from dataclasses import fields, is_dataclass
@@ -10,6 +11,8 @@ from typing import Any
 
 import corvo
 from corvo.admin import JobFilter
+
+EDGE_VALUES = {"nan": math.nan, "infinity": math.inf, "opaque": {1}, "odd keys": {1: 1}, "function": print}
 
 
 def snake(name: str) -> str:
@@ -85,11 +88,13 @@ def step_words(words: dict[str, Any]) -> dict[str, Any]:
     return {**found, "add": [new_job(one) for one in words.get("jobs", [])], "usage": usage(words.get("usage"))}
 
 
-def outcome(words: dict[str, Any]) -> Any:
+def ending(words: dict[str, Any]) -> Any:
     """What the handler returns, or raises."""
     ((kind, value),) = words.items()
     if kind == "return":
         return value
+    if kind == "returnEdge":
+        return EDGE_VALUES[value]
     if kind == "throw":
         raise RuntimeError(value)
     if kind == "crash":
@@ -99,23 +104,23 @@ def outcome(words: dict[str, Any]) -> Any:
         given["usage"] = usage(value["usage"])
     match kind:
         case "retry":
-            return corvo.Retry(given.get("after"), value.get("cause", ""))
+            raise corvo.Retry(given.get("after"), value.get("cause", ""))
         case "snooze":
-            return corvo.Snooze(**given)
+            raise corvo.Snooze(**given)
         case "discard":
-            return corvo.Discard(value.get("cause", ""))
+            raise corvo.Discard(value.get("cause", ""))
         case "cancel":
-            return corvo.Cancel(**given)
+            raise corvo.Cancel(**given)
         case "release":
-            return corvo.Release(**given)
+            raise corvo.Release(**given)
         case "rateLimited":
-            return corvo.RateLimited(**given)
+            raise corvo.RateLimited(**given)
         case "continue":
-            return corvo.Continue(**given)
+            raise corvo.Continue(**given)
         case "hold":
-            return corvo.Hold(**given)
+            raise corvo.Hold(**given)
         case "done":
-            return corvo.Done(**given)
+            raise corvo.Done(**given)
     raise NotImplementedError(f"outcome {kind}")
 
 
@@ -147,6 +152,7 @@ def delivery(job: corvo.FetchedJob[Any]) -> dict[str, Any]:
             "idempotencyKey": job.idempotency_key,
             "uniqueKey": job.unique_key,
             "batch": plain(job.batch),
+            "undoing": plain(job.undoing),
             "enqueuedAt": plain(job.enqueued_at),
             "dueAt": plain(job.due_at),
             "timeLimitMs": job.time_limit and round(job.time_limit * 1000),

@@ -10,10 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from step_programs import Interpreter
-from words import delivery, error_words, keywords, options, outcome, step_words, usage, view
+from words import EDGE_VALUES, delivery, ending, error_words, keywords, step_words, usage, view
 
 import corvo
-import corvo.testing
 
 Args = dict[str, Any]
 Say = Callable[[Args], None]
@@ -35,7 +34,7 @@ class Run:
                 cancelled(self.job.cancelled)
                 continue
             if "block" not in command:
-                return outcome(command)
+                return ending(command)
             block_while_there(Path(command["block"]))
 
 
@@ -85,7 +84,7 @@ def verbs(
                 return serve(announce(job, event="waiting", label=label, worker=name))
 
             try:
-                return await Interpreter(job, tell, wait).run(await serve(name))
+                return await Interpreter(job, job, tell, wait).run(await serve(name))
             finally:
                 tell({"event": "ended"})
 
@@ -97,7 +96,9 @@ def verbs(
             if words.get("ask"):
                 return await ask_for_program(job, name)
             if "program" in words:
-                interpreter = Interpreter(job, report, lambda label: serve(announce(job, event="waiting", label=label)))
+                interpreter = Interpreter(
+                    job, job, report, lambda label: serve(announce(job, event="waiting", label=label))
+                )
                 return await interpreter.run(words["program"])
             if words.get("echo") and not payload.get("wait"):
                 return payload
@@ -124,19 +125,6 @@ def verbs(
         task.add_done_callback(tasks.discard)
         await asyncio.sleep(0)  # now it runs
 
-    async def work_in_helper(args: Args) -> Args:
-        children = {name: one.get("result") or RuntimeError(one["error"]) for name, one in args["children"].items()}
-        job = handler("helper", {"queue": args["queue"], "ask": True})
-        given = options(args["options"])
-        worked = await corvo.testing.work(job, args["payload"], signals=args["signals"], children=children, **given)
-        return {
-            "outcome": worked.outcome,
-            "result": worked.result,
-            "error": str(worked.error or ""),
-            "stepErrors": {name: step.error for name, step in worked.steps.items()},
-            "output": [view(entry) for entry in worked.output],
-        }
-
     async def watch(name: str, worker: corvo.Worker) -> None:
         error = {}
         try:
@@ -159,10 +147,10 @@ def verbs(
         asyncio.get_running_loop().call_later(0.01, run.commands.put_nowait, {"block": args["file"]})
 
     async def checkpoint(args: Args) -> None:
-        await runs[args["run"]].job.checkpoint(args["value"])
+        await runs[args["run"]].job.checkpoint(EDGE_VALUES[args["edge"]] if "edge" in args else args["value"])
 
     async def progress(args: Args) -> None:
-        await runs[args["run"]].job.progress(args["value"])
+        await runs[args["run"]].job.progress({"value": EDGE_VALUES[args["edge"]]} if "edge" in args else args["value"])
 
     async def report_usage(args: Args) -> Args:
         return {"over": await runs[args["run"]].job.usage(usage(args["usage"]) or corvo.Usage())}
@@ -177,7 +165,6 @@ def verbs(
 
     return {
         "work": work,
-        "workInHelper": work_in_helper,
         "handle": handle,
         "stop": stop,
         "finish": finish,

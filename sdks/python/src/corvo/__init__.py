@@ -18,6 +18,7 @@ from ._client.step_calls import (
     OutputEntry as OutputEntry,
     Signalled as Signalled,
     StepInfo as StepInfo,
+    StepUndo as StepUndo,
     UnreadSignal as UnreadSignal,
 )
 from ._client.sync_client import SyncClient as SyncClient, connect_sync as connect_sync
@@ -36,7 +37,6 @@ from ._core.errors import (
     CorvoError as CorvoError,
     Interrupted as Interrupted,
     InvalidRequestError as InvalidRequestError,
-    JobCancelled as JobCancelled,
     JobCancelledError as JobCancelledError,
     NotFoundError as NotFoundError,
     OutOfSpaceError as OutOfSpaceError,
@@ -88,8 +88,8 @@ from ._worker.worker import Worker as Worker
 from ._worker.worker_options import WorkerEvent as WorkerEvent, log_event as log_event
 from .steps.calls import Child as Child
 from .steps.log_handler import LogHandler as LogHandler
-from .steps.results import Approval as Approval, Winner as Winner
-from .steps.step_run import StepRun as StepRun, UndoRun as UndoRun
+from .steps.results import Approval as Approval, Undo as Undo, Winner as Winner
+from .steps.step_run import StepRun as StepRun
 from .steps.sync_calls import SyncChild as SyncChild
 
 __version__ = SDK_VERSION

@@ -1,16 +1,15 @@
 """Helpers for testing code that uses Corvo.
 
 `recorder` records the jobs that your code enqueues, and `work` runs one job through a handler. Neither needs a server.
-The pytest fixture `corvo_server` starts a real server with a clock that the test controls.
+The pytest fixture `corvo_server` starts a real server with a clock that the test controls. Use it to test steps.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator, Mapping, Sequence
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterator, Sequence
 from contextlib import closing
-from copy import copy
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime
 from functools import partial
 from typing import Any, Self, TypeVar
@@ -22,29 +21,28 @@ from corvo.v1 import batch_pb2, output_pb2, step_pb2, worker_pb2 as pb
 
 from ._client.client import Client
 from ._client.dev_server import DevServer
-from ._client.step_calls import OutputEntry, StepInfo, decode_entry, decode_step
+from ._client.step_calls import OutputEntry, decode_entry
 from ._client.sync_client import SyncClient
-from ._core.calls import fill
 from ._core.conversions import millis, moment
 from ._core.errors import error_of
 from ._core.payload import MISSING, optional_json, parsed
 from ._core.threads import run
 from ._gen.flow_types import Flow, decode_flow
-from ._gen.types_gen import Artifact, JobBatch
+from ._gen.types_gen import Artifact, JobBatch, Undoing
 from ._jobs.flow import encode_flow
 from ._jobs.job import JobDefinition, OnError, flow_of
 from ._jobs.job_options import DEFAULT_BACKOFF
-from ._jobs.outcome import Continue, Done, Failed, Hold, Outcome, RateLimited, Retry, Snooze, Suspend, Usage
+from ._jobs.lease import LeaseState
+from ._jobs.outcome import Continue, Done, Failed, Final, Hold, Outcome, RateLimited, Retry, Snooze, Usage
 from ._jobs.requests import decode_usage
+from ._jobs.results import Unstored, stored_result
 from ._transport.connection import Connection
 from ._transport.http1 import Metadata
 from ._transport.wire import Wire
 from ._worker.attempt import AroundJob, Middleware, attempt, call_handler
-from ._worker.delivery import Job, LeaseState
+from ._worker.delivery import Job
 from .steps.context import StepContext
 from .steps.host import StepHost
-from .steps.in_memory import InMemorySteps
-from .steps.results import Approval
 
 __all__ = ["Added", "DevServer", "Recorder", "Worked", "recorder", "work"]
 
@@ -74,7 +72,9 @@ class _Record:
     checkpoints: list[Any] = field(default_factory=list)
     progress: list[Any] = field(default_factory=list)
     usage: list[Usage] = field(default_factory=list)
+    output: list[OutputEntry] = field(default_factory=list)
     result: Any = MISSING
+    result_error: str | None = None
     ended: Outcome | None = None
     """How a commit has ended the attempt."""
 
@@ -91,6 +91,8 @@ class _Recording:
             batch_pb2.SealBatchRequest: lambda _: batch_pb2.SealBatchResponse(),
             pb.CommitRequest: self._commit,
             pb.HeartbeatRequest: self._heartbeat,
+            output_pb2.AppendOutputRequest: self._append_output,
+            step_pb2.WriteStepsRequest: self._write_steps,
             pb.GetServerInfoRequest: lambda _: pb.GetServerInfoResponse(features=["flow"]),
         }
 
@@ -153,7 +155,7 @@ class _Recording:
         if not request.keep:
             ends = {"continue": ("pending", Continue()), "hold": ("held", Hold(request.hold_reason))}
             state, self.record.ended = ends.get(request.agent_status, ("completed", Done()))
-            self.record.result = parsed(request.result_json)
+            self.record.result, self.record.result_error = parsed(request.result_json), request.result_error or None
         return pb.CommitResponse(state=state, job_ids=[self._add(one) for one in request.jobs])
 
     def _heartbeat(self, request: pb.HeartbeatRequest) -> pb.HeartbeatResponse:
@@ -165,10 +167,15 @@ class _Recording:
 
     def _use(self, message: pb.CommitRequest | pb.HeartbeatJobUpdate) -> None:
         if message.HasField("usage"):
-            self._charge(message.usage)
+            self.record.usage.append(decode_usage(message.usage))
 
-    def _charge(self, usage: pb.UsageReport) -> None:
-        self.record.usage.append(decode_usage(usage))
+    def _append_output(self, request: output_pb2.AppendOutputRequest) -> output_pb2.AppendOutputResponse:
+        for entry in (entry for chunk in request.chunks for entry in chunk.entries):
+            self.record.output.append(replace(decode_entry(entry), seq=len(self.record.output) + 1))
+        return output_pb2.AppendOutputResponse(results=[output_pb2.OutputChunkResult() for _ in request.chunks])
+
+    def _write_steps(self, _: step_pb2.WriteStepsRequest) -> step_pb2.WriteStepsResponse:
+        return step_pb2.WriteStepsResponse(results=[step_pb2.StepUpdateResult(action=step_pb2.STEP_ACTION_STOP)])
 
 
 class _Completed(Coroutine[Any, Any, Any]):
@@ -251,20 +258,20 @@ class Worked:
 
     Attributes:
         outcome: `complete` if the handler returned a value, and `fail` if it raised an ordinary exception. Otherwise it
-            is `retry`, `snooze`, `discard`, `cancel`, `release`, `rate_limited`, `continue` or `hold`. It is
-            `suspend` if the job waits without a timeout for something that you did not pass to `work`.
+            is `retry`, `snooze`, `discard`, `cancel`, `release`, `rate_limited`, `continue` or `hold`.
         result: The handler's result after a round trip through JSON.
+        result_error: Why the result could not be stored, or None.
         error: The exception or the outcome that finished the attempt, or None if the job completed.
         delay: The delay in seconds that a `Snooze`, a `Retry` or a `RateLimited` asked for, or None.
         charges: The costs that the attempt reports to the job's limits, by the name of the limit.
         checkpoints, progress, usage, artifacts: What the handler reported, oldest first.
-        added: The jobs that the handler enqueued with `job.commit` or as the children of steps.
-        steps: The job's steps by name, in the order of their creation.
+        added: The jobs that the handler enqueued with `job.commit`.
         output: The logs, text and data that the handler wrote.
     """
 
     outcome: str
     result: Any
+    result_error: str | None
     error: Any
     delay: float | None
     charges: dict[str, float | None]
@@ -273,7 +280,6 @@ class Worked:
     progress: list[Any]
     usage: list[Usage]
     added: list[Added]
-    steps: dict[str, StepInfo]
     output: list[OutputEntry]
 
 
@@ -292,41 +298,29 @@ async def work(
     unique_key: str | None = None,
     batch: JobBatch | None = None,
     due_at: datetime | None = None,
-    steps: Mapping[str, Any] | None = None,
-    signals: Mapping[str, Sequence[Any]] | None = None,
-    answers: Mapping[str, bool | Approval] | None = None,
-    children: Mapping[str, Any] | None = None,
-    cancel_at: str | None = None,
+    undoing: Undoing[Any] | None = None,
     on_error: OnError | None = None,
     middleware: Sequence[Middleware] = (),
     around_job: AroundJob | None = None,
 ) -> Worked:
     """Runs one job through its handler without a server. The payload and the result go through JSON.
 
-    Sleeps and timeouts pass at once. After each suspension the handler starts again from the top, as it does in a
-    worker. A failed attempt is not retried. If the job fails for good or is cancelled, the undos of its steps run.
-    You then get the outcome that has caused the rollback, unless an undo fails.
+    A failed attempt is not retried. To test a handler that has steps, use the fixture `corvo_server` instead.
 
     Args:
         payload: The handler's payload. For a job that collects items, pass the list of items.
         state: The value of `job.state`, which a worker would get from `lifespan`.
         checkpoint: The value of `job.last_checkpoint`.
         attempt_number: The value of `job.attempt`. Raise it to simulate a retry.
-        max_attempts: Overrides the definition's option. With 1, a failing step raises `StepFailed` in the handler.
+        max_attempts: Overrides the definition's option.
         queue: The value of `job.queue`, which a handler with a `Pattern` needs.
         tags: The value of `job.tags`.
-        idempotency_key, unique_key, batch, due_at: The values of the job's attributes with these names.
+        idempotency_key, unique_key, batch, due_at, undoing: The values of the job's attributes with these names.
         flow: Limits, a group or a sequence to merge into the definition's flow, as `enqueue` does.
-        steps: The results of `job.step` calls that count as already finished, by name. An exception makes the step
-            raise `StepFailed`.
-        signals: The signals that the job has been sent, as a list of values for each name: `{"paid": [True]}`.
-        answers: The answers to `job.approval`, by the step's name.
-        children: The results of child jobs by the step's name, such as `translate/0`, in the order in which they
-            finish. An exception means that the child is dead. The children's own handlers do not run, so no child
-            rolls back, and the undo of a dead child's call runs.
-        cancel_at: The name of a step. The job is asked to cancel when the handler starts that step, which then raises
-            `JobCancelled`. Once the handler has undone its steps, the outcome is `cancel`.
         on_error, middleware, around_job: The hooks that you would give to the worker.
+
+    Raises:
+        RuntimeError: The handler has used a step.
     """
     given: Any = payload
     if job.collect and not (isinstance(given, list) and given):
@@ -346,52 +340,44 @@ async def work(
         unique_key=unique_key,
         batch=asdict(batch) if batch else None,
         due_ms=round(moment("due_at", due_at).timestamp() * 1000) if due_at else 0,
+        undoing=_undoing_message(undoing) if undoing else None,
         lease_duration=60,
         fence=attempt_number,
         checkpoint_json=optional_json(checkpoint, "checkpoint"),
         tags_json=optional_json(tags or {}, "tags"),
         agent=pb.AgentState(iteration=attempt_number) if "agent" in job.options else None,
     )
-    store = InMemorySteps(
-        message,
-        wire._add,
-        wire._charge,
-        steps=steps or {},
-        signals=signals or {},
-        answers=answers or {},
-        children=children or {},
-        cancel_at=cancel_at,
-    )
-    wire.methods[step_pb2.WriteStepsRequest] = store.write_steps
-    wire.methods[step_pb2.ListStepsRequest] = store.list_steps
-    wire.methods[output_pb2.AppendOutputRequest] = store.append_output
     connection, lease_state = Connection(wire), LeaseState()
     with closing(StepHost(connection, asyncio.get_running_loop() if job.is_async else None)) as host:
-        while True:
-            context = StepContext(host, copy(message), lease_state)
-            held: Job[In, Any] = Job(context, lease_state, job.payload.decode, connection, state)
-            outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
-            if not (isinstance(outcome, Suspend) and store.resume(outcome)):
-                outcome = store.conclude(outcome)
-                if wire.record.ended or not store.start_rollback(outcome):
-                    return _worked(job, held, outcome, wire.record, store)
-            fill(message, fence=message.fence + 1)
-            if wire.record.checkpoints:
-                fill(message, checkpoint_json=optional_json(wire.record.checkpoints[-1], "checkpoint"))
+        context = StepContext(host, message, lease_state)
+        held: Job[In, Any] = Job(context, lease_state, job.payload.decode, connection, state)
+        outcome = await attempt(job, held, partial(call_handler, around=around_job), middleware, on_error)
+    if context.execution:
+        remedy = "Run it with a corvo.Worker against the fixture corvo_server, or against corvo.testing.DevServer."
+        raise RuntimeError(f"The handler of {job.queue!r} uses steps, which need a server. {remedy}")
+    return _worked(job, held, outcome, wire.record)
 
 
-def _worked(
-    job: JobDefinition[Any, Any], held: Job[Any, Any], outcome: Outcome, record: _Record, store: InMemorySteps
-) -> Worked:
+def _undoing_message(undoing: Undoing[Any]) -> pb.Undoing:
+    result_json = undoing.result_json or optional_json(undoing.result if undoing.completed else MISSING, "result")
+    return pb.Undoing(
+        job_id=undoing.job_id, name=undoing.name, key=undoing.key, completed=undoing.completed, result_json=result_json
+    )
+
+
+def _worked(job: JobDefinition[Any, Any], held: Job[Any, Any], outcome: Outcome, record: _Record) -> Worked:
     outcome = record.ended or outcome  # after such a commit, the end of the handler counts for nothing
     try:
         reports = held._limit_reports(outcome)
     except ValueError as error:
         outcome, reports = Failed(error), held._limit_reports()
-    result = record.result
+    result, result_error = record.result, record.result_error
     if result is MISSING:
-        returned = getattr(outcome, "result", MISSING)
-        result = None if returned is MISSING else parsed(job.result.encode(returned))
+        try:
+            stored = stored_result(held.id, getattr(outcome, "result", MISSING), job.result.encode)
+        except TypeError as error:
+            outcome, stored = Final(error), ""
+        result, result_error = (None, stored.reason) if isinstance(stored, Unstored) else (parsed(stored), None)
     used = getattr(outcome, "usage", None)
     kept = getattr(outcome, "checkpoint", MISSING)
     if kept is not MISSING:
@@ -399,6 +385,7 @@ def _worked(
     return Worked(
         outcome=_WORDS.get(type(outcome), type(outcome).__name__.lower()),
         result=result,
+        result_error=result_error,
         error=_error_of(outcome),
         delay=_delay_of(outcome),
         charges={report.name: report.cost for report in reports},
@@ -407,12 +394,11 @@ def _worked(
         progress=record.progress,
         usage=[*record.usage, used] if used else record.usage,
         added=record.added,
-        steps={name: decode_step(one) for name, one in store.records.items()},
-        output=[decode_entry(entry) for entry in store.output],
+        output=record.output,
     )
 
 
-_WORDS: dict[type[Outcome], str] = {Done: "complete", Failed: "fail", RateLimited: "rate_limited"}
+_WORDS: dict[type[Outcome], str] = {Done: "complete", Failed: "fail", Final: "discard", RateLimited: "rate_limited"}
 
 
 def _delay_of(outcome: Outcome) -> float | None:

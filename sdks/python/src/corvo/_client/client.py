@@ -136,12 +136,12 @@ class Client(WorkCalls, JobCalls, StepCalls):
             **options: The options of `enqueue`. See `EnqueueOptions`.
 
         Raises:
-            JobFailedError: The job is dead or cancelled.
+            JobFailedError: The job is dead or cancelled, or has completed with a result that could not be stored.
             CallTimeoutError: The job did not finish within `timeout`.
         """
         added = await self.enqueue(job, payload, **options)
         info: JobInfo = await self.finished(added.id, None if isinstance(job, str) else job, timeout=timeout)
-        if info.state != "completed":
+        if info.state != "completed" or info.result_error:
             raise JobFailedError(info)
         return info.result
 
@@ -162,7 +162,7 @@ class Client(WorkCalls, JobCalls, StepCalls):
         """
         longest = None if timeout is None else seconds("timeout", timeout)
         info = await self._job_waiters.finished(self._connection, job_id, longest)
-        if job and info.state == "completed":
+        if job and info.state == "completed" and not info.result_error:
             return replace(info, result=job.result.decode(info.result_json or "null"))
         return info
 

@@ -47,16 +47,21 @@ class DevServer:
 
     Use it through the fixture `corvo_server`, or as a context manager: `with DevServer() as server:`.
 
+    Args:
+        force_replay: Makes a handler with steps start again from the top after every outcome, which exposes side
+            effects outside of steps.
+
     Attributes:
         url: Address of the server.
         namespace: Namespace of `connect` and `connect_sync`. None: the default one.
         moved: Whether a test has moved the clock.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, force_replay: bool = True) -> None:
         self.namespace: str | None = None
         self.moved = False
         command = [_program(), "dev", "--virtual-clock", "--bind", "127.0.0.1:0", "-o", "json"]
+        command += ["--force-replay"] if force_replay else []
         self._process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         self._last_errors: deque[str] = deque(maxlen=20)
         self._error_reader = threading.Thread(target=self._forward_errors, daemon=True)

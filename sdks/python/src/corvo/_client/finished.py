@@ -41,11 +41,18 @@ _LINGER_S = 0.25
 
 
 class JobFailedError(CorvoError):
-    """The job that `call` waited for is dead or cancelled. `job` has its state and its errors."""
+    """The job that `call` waited for has no result. `job` has its state and its errors.
+
+    `reason` is `JOB_FAILED` if it is dead or cancelled, and `RESULT_NOT_STORED` if it has done its work and completed.
+    """
 
     def __init__(self, job: JobInfo) -> None:
-        last = job.errors[-1].error if job.errors else job.state
-        super().__init__(f"job {job.id} is {job.state}: {last}", reason="JOB_FAILED", code="aborted")
+        if job.state == "completed":
+            message = f"job {job.id} is completed, but its result could not be stored: {job.result_error}"
+            super().__init__(message, reason="RESULT_NOT_STORED", code="aborted")
+        else:
+            last = job.errors[-1].error if job.errors else job.state
+            super().__init__(f"job {job.id} is {job.state}: {last}", reason="JOB_FAILED", code="aborted")
         self.job = job
 
 

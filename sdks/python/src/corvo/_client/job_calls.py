@@ -59,21 +59,16 @@ class JobCalls(ClientBase):
         checkpoint: Any = MISSING,
         note: str = "",
         hold_id: str | None = None,
-        from_step: str | None = None,
-        from_start: bool = False,
-        keep_steps: bool = False,
         request_id: str | None = None,
     ) -> None:
         """Returns a held job to its queue with changes, and resets its attempts.
 
         Args:
             payload, checkpoint: New values, each at most 256 KiB as JSON. By default, the stored values are kept.
+                The payload of a job with steps cannot be replaced.
             note: A message of at most 4 KiB, which the handler reads from `job.revision_note`.
             hold_id: The hold that you reviewed. The call raises `StaleHoldError` if it has ended. Default: the job's
                 first hold.
-            from_step, from_start, keep_steps: Runs the job again from this step or from the beginning, or keeps its
-                recorded steps. If you replace the payload or checkpoint of a job with steps, you must choose one of
-                these, and the job asks its questions again.
         """
         request = jobs.RejectJobRequest(
             job_id=job_ref_text(job_id),
@@ -82,9 +77,6 @@ class JobCalls(ClientBase):
             checkpoint_json=optional_json(checkpoint, "checkpoint"),
             note=note,
             hold_id=None if hold_id is None else not_empty("hold_id", hold_id),
-            from_step=None if from_step is None else not_empty("from_step", from_step),
-            from_start=from_start,
-            keep_steps=keep_steps,
         )
         await self._change(request, jobs.RejectJobResponse, request_id)
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any, Literal
 
-from corvo.v1 import job_pb2, output_pb2, step_pb2
+from corvo.v1 import job_pb2, output_pb2, step_pb2, worker_pb2
 
 from .._core.calls import Calls
 from .._core.conversions import enum_word
@@ -30,50 +30,62 @@ class Signalled:
 
 
 @dataclass(frozen=True, slots=True)
+class StepUndo:
+    """A job that reverses a step if its workflow rolls back.
+
+    Attributes:
+        step: The full name of the step that it reverses, in the job that ran that step.
+        queue: The undo job's queue.
+        state: How far the undo has come. It is `recorded` until its job is enqueued.
+        job_id: The undo job's ID, or None if it has not been enqueued.
+    """
+
+    step: str
+    queue: str
+    state: Literal["recorded", "started", "completed", "failed", "skipped"]
+    job_id: str | None
+
+
+@dataclass(frozen=True, slots=True)
 class StepInfo:
     """The stored record of one step. Fields that do not apply are None, false or empty.
 
     Attributes:
-        kind: Whether the step runs a function, waits, calls a child job or asks a question, or starts a rollback.
-        state: A wait that timed out and a question that was rejected are `completed`.
+        name, branch: The step's full name, such as `prepare/money/charge`, and its branch, such as `prepare/money/`.
+        kind: What the step does. `run` is a function.
+        state: A step is `cancelled` if it was still open when its job began to end.
         result: The function's return value, the signal's value or the child's result.
-        error, error_reason: Why the step failed. See `StepFailed`.
-        attempt: The number of the attempt that recorded the step.
-        signals, steps, question, deadline: What the step waits for.
-        trigger, trigger_name: What completed the wait, and the name of that signal or step.
+        error, reason: Why the step failed. See `StepFailed`.
+        key: The idempotency key of a function.
+        signals, children, question, deadline: What the step waits for.
+        signal, child: The name of the signal or of the `start` step that ended a wait.
         hold_id: The ID that you pass to `approve` or `reject` to answer the question.
-        approved, actor, note: The answer to the question.
+        actor, note: Who answered the question, and their note.
         child_job_id, detached: The child job, and whether it keeps running when its parent finishes.
         usage, reserved_usd: What has been charged for the step, and what is currently reserved for it.
         cost_estimated: True if a whole reservation was charged, because a worker did not report the real cost.
         failures, max_attempts: How many attempts of the function have failed, and its own limit if it has one.
-        handled: True if the handler has received the step's failure and has gone on to another step.
-        inserted: True if the step started during a replay, which usually means that newer code has added it.
-        skipped_signals: How many signals the wait has skipped because they did not fit its type.
-        uncancellable: True if only a forced cancellation of the job stops this function or child.
-        child_undo_unfinished: True if the call has failed, and its child has not completed a step that may undo
-            earlier work.
-        undo_key: The step's idempotency key, if the step has an undo.
-        fingerprint: Identifies the queue and payload of a child job.
+        irreversible: True if the step is a point of no return.
+        undos: The step's own undo, or those that its completed child has handed over.
     """
 
     name: str
-    kind: Literal["run", "wait", "call", "question", "rollback"]
+    branch: str
+    kind: Literal["run", "wait", "call", "question", "sleep", "start", "group", "patch"]
     state: Literal["open", "completed", "failed", "cancelled"]
     result: Any
     error: str | None
-    error_reason: str | None
+    reason: Literal["discarded", "rejected", "timed_out", "cancelled", "exhausted"] | None
+    key: str | None
     started_at: datetime | None
     finished_at: datetime | None
-    attempt: int
     signals: list[str]
-    steps: list[str]
+    children: list[str]
     question: str | None
     deadline: datetime | None
-    trigger: Literal["signal", "step", "answer", "timeout"] | None
-    trigger_name: str | None
+    signal: str | None
+    child: str | None
     hold_id: str | None
-    approved: bool
     actor: str | None
     note: str | None
     child_job_id: str | None
@@ -83,13 +95,8 @@ class StepInfo:
     cost_estimated: bool
     failures: int
     max_attempts: int | None
-    handled: bool
-    inserted: bool
-    skipped_signals: int
-    uncancellable: bool
-    child_undo_unfinished: bool
-    undo_key: str | None
-    fingerprint: str | None
+    irreversible: bool
+    undos: list[StepUndo]
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +159,7 @@ class StepCalls(Calls):
 
         Raises:
             NotFoundError: There is no such job.
-            WrongStateError: The job has finished.
+            WrongStateError: The job has finished or is rolling back.
             QuotaExceededError: The job has too many unread signals.
         """
         request = step_pb2.SignalJobRequest(job_id=job_ref_text(job), name=name, value_json=json_text(value, "value"))
@@ -172,9 +179,8 @@ class StepCalls(Calls):
         records = Records()
         while (page := await records.read_page(self._connection, job_id)).has_more:
             pass
-        ordered = sorted(map(records.get, records.by_name), key=lambda record: record.created_version)
         unread = [UnreadSignal(one.name, parsed(one.value_json), _time(one, "sent_at")) for one in page.unread_signals]
-        return JobSteps([decode_step(record) for record in ordered], unread)
+        return JobSteps([decode_step(record) for record in records.all()], unread)
 
     async def output(self, job_id: JobRef, *, after: int = 0, follow: bool = True) -> AsyncIterator[OutputEntry]:
         """Streams a job's output until the job has finished. After a lost connection, it resumes where it left off.
@@ -209,22 +215,22 @@ def decode_step(record: step_pb2.StepRecord) -> StepInfo:
     """Converts a step's record from its message."""
     return StepInfo(
         name=record.name,
+        branch=record.branch,
         kind=enum_word(step_pb2.StepKind, "STEP_KIND_", record.kind),
         state=enum_word(step_pb2.StepState, "STEP_STATE_", record.state),
         result=parsed(record.result_json),
         error=record.error or None,
-        error_reason=record.error_reason or None,
+        reason=enum_word(worker_pb2.FailureReason, "FAILURE_REASON_", record.reason) if record.reason else None,
+        key=record.key or None,
         started_at=_time(record, "started_at"),
         finished_at=_time(record, "finished_at"),
-        attempt=record.attempt,
         signals=list(record.signals),
-        steps=list(record.steps),
+        children=list(record.children),
         question=record.question or None,
         deadline=_time(record, "deadline"),
-        trigger=enum_word(step_pb2.WaitTrigger, "WAIT_TRIGGER_", record.trigger) if record.trigger else None,
-        trigger_name=record.trigger_name or None,
+        signal=record.signal or None,
+        child=record.child or None,
         hold_id=record.hold_id or None,
-        approved=record.approved,
         actor=record.actor or None,
         note=record.note or None,
         child_job_id=record.child_job_id or None,
@@ -234,13 +240,11 @@ def decode_step(record: step_pb2.StepRecord) -> StepInfo:
         cost_estimated=record.cost_estimated,
         failures=record.failures,
         max_attempts=record.max_attempts or None,
-        handled=bool(record.handled_version),
-        inserted=record.inserted,
-        skipped_signals=record.skipped_signals,
-        uncancellable=record.uncancellable,
-        child_undo_unfinished=record.child_undo_unfinished,
-        undo_key=record.undo_key or None,
-        fingerprint=record.fingerprint or None,
+        irreversible=record.irreversible,
+        undos=[
+            StepUndo(one.step, one.queue, enum_word(step_pb2.UndoState, "UNDO_STATE_", one.state), one.job_id or None)
+            for one in record.undos
+        ],
     )
 
 

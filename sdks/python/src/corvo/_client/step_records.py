@@ -18,17 +18,16 @@ class Records:
 
     def __init__(self) -> None:
         self.by_name: dict[str, bytes] = {}
-        self.generations: dict[str, int] = {}
-        """The generations of the steps' keys, for the steps whose generation is not 0."""
         self.cursor = ""
-        self.version = 0
-        self.linger_ms = 0
-        self.is_cancelling = False
         self.size = _OVERHEAD_BYTES
 
     def get(self, name: str) -> pb.StepRecord:
         """Returns a step's record, or an empty message if the step has none."""
         return pb.StepRecord.FromString(self.by_name.get(name, b""))
+
+    def all(self) -> list[pb.StepRecord]:
+        """Returns the records in the order in which their steps started."""
+        return sorted(map(self.get, self.by_name), key=lambda record: record.created_version)
 
     def apply(self, changes: pb.StepUpdateResult | pb.ListStepsResponse) -> None:
         """Takes over the records that have changed since `cursor`."""
@@ -36,14 +35,12 @@ class Records:
             data, earlier = record.SerializeToString(), self.by_name.get(record.name)
             self.size += len(data) + (_OVERHEAD_BYTES if earlier is None else -len(earlier))
             self.by_name[record.name] = data
-        self.cursor, self.version = changes.cursor, changes.version
+        self.cursor = changes.cursor
 
     async def read_page(self, connection: Connection, job_id: str) -> pb.ListStepsResponse:
         """Reads and applies the next changes. Call it again while the response has `has_more`."""
         page = await connection.call(pb.ListStepsRequest(job_id=job_id, cursor=self.cursor), pb.ListStepsResponse)
         if page.restarted:
-            self.by_name, self.generations, self.size = {}, {}, _OVERHEAD_BYTES
-        self.generations.update(page.generations)
-        self.size += _OVERHEAD_BYTES * len(page.generations)
+            self.by_name, self.size = {}, _OVERHEAD_BYTES
         self.apply(page)
         return page

@@ -211,7 +211,7 @@ class SyncClient(SyncClientBase):
             **options: The options of `enqueue`. See `EnqueueOptions`.
 
         Raises:
-            JobFailedError: The job is dead or cancelled.
+            JobFailedError: The job is dead or cancelled, or has completed with a result that could not be stored.
             CallTimeoutError: The job did not finish within `timeout`.
         """
         return run(self._calls.call(job, payload, timeout=timeout, **options))

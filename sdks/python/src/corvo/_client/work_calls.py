@@ -10,7 +10,7 @@ from typing import Any, Literal
 
 from corvo.v1 import worker_pb2 as pb
 
-from .._core.conversions import Duration, millis, seconds, whole, word
+from .._core.conversions import Duration, enum_word, millis, seconds, whole, word
 from .._core.errors import error_of, frame_error
 from .._core.payload import MISSING, object_json, optional_json, parsed
 from .._gen.types_gen import Artifact
@@ -41,9 +41,9 @@ class Acked:
 
 @dataclass(frozen=True, slots=True)
 class FailedAttempt:
-    """The result of `fail`. `status` says whether the job is now `retrying`, `dead`, or `held` by its sequence."""
+    """The result of `fail`. `status` is the job's new state. Only a job with steps can have the last three."""
 
-    status: Literal["retrying", "dead", "held"]
+    status: Literal["retrying", "dead", "held", "parked", "rolling_back", "cancelled"]
     attempts_remaining: int
     next_attempt_at: datetime | None
 
@@ -107,11 +107,14 @@ class Lease:
         ok: False if the job was cancelled or its lease expired. Stop working on such a job.
         expires_at: When the lease expires unless it is renewed, by the server's clock.
         over_budget: True if the job has exceeded a budget.
+        stop: Why the server asks the handler to stop, if `ok` is False although you still have the lease. Keep sending
+            heartbeats until the handler has ended, and then report its outcome, which ends the lease.
     """
 
     ok: bool
     expires_at: datetime | None
     over_budget: bool
+    stop: Literal["time_limit", "cancelled", "retried", "held", "deleted"] | None = None
 
 
 @dataclass(slots=True)
@@ -159,11 +162,13 @@ class WorkCalls(EnqueueCalls):
         worker_id: str,
         hostname: str,
         free_slots: int | None = None,
+        stop_grace: Duration | None = None,
     ) -> list[FetchedJob[Any]]:
         """Leases jobs as `fetch` does, and lets the Celery transport fetch ahead.
 
         `free_slots` is the number of jobs that can start at once. The jobs beyond that number may wait, so they have
-        no limits and no group. With 0, the call does not wait.
+        no limits and no group. With 0, the call does not wait. `stop_grace` is how long the server waits for a report
+        after it has asked a handler to stop.
         """
         request = pb.LifecycleStreamRequest(
             queues=[queue_of(queue) for queue in queues],
@@ -173,6 +178,7 @@ class WorkCalls(EnqueueCalls):
             fetch_count=whole("count", count, 1, 10_000),
             wait_ms=max(1, millis("wait", seconds("wait", wait, 0, 60))),
             free_slots=None if free_slots is None else whole("free_slots", free_slots, 0, 10_000),
+            stop_grace_ms=None if stop_grace is None else millis("stop_grace", stop_grace),
             retry_id=new_request_id(),
         )
         if not queues:
@@ -188,6 +194,7 @@ class WorkCalls(EnqueueCalls):
         *,
         fence: int = 0,
         result: Any = MISSING,
+        result_error: str = "",
         checkpoint: Any = MISSING,
         exit_chain: bool = False,
         agent_status: Literal["continue", "hold", "done"] | None = None,
@@ -202,6 +209,7 @@ class WorkCalls(EnqueueCalls):
         Args:
             fence: The fencing token from `job.fence`. Without it, the call applies to whichever lease is current.
             result: The job's result, at most 256 KiB as JSON.
+            result_error: Why the result cannot be stored. Pass it in place of `result`.
             checkpoint: A new checkpoint. By default, the previous checkpoint is kept.
             exit_chain: True skips the remaining steps of the job's chain.
             agent_status: `continue` asks for another iteration, and `hold` asks for approval.
@@ -218,6 +226,7 @@ class WorkCalls(EnqueueCalls):
             job_id=job_id,
             fence=fence,
             result_json=optional_json(result, "result"),
+            result_error=result_error,
             checkpoint_json=optional_json(checkpoint, "checkpoint"),
             step_status="exit" if exit_chain else "",
             agent_status=agent_status or "",
@@ -252,6 +261,8 @@ class WorkCalls(EnqueueCalls):
         fence: int = 0,
         retry_after: Duration | None = None,
         final: bool = False,
+        reason: Literal["discarded", "rejected", "timed_out", "cancelled", "exhausted"] | None = None,
+        failed_steps: Sequence[str] = (),
         limits: Sequence[LimitReport] = (),
         request_id: str | None = None,
     ) -> FailedAttempt:
@@ -261,6 +272,8 @@ class WorkCalls(EnqueueCalls):
             error, backtrace: The error message and the traceback. Each is truncated to 64 KiB.
             retry_after: The delay before the next attempt. Default: the job's backoff.
             final: True makes the job dead even if it has attempts left.
+            reason: Why the handler has given up, which implies `final`. All but `exhausted` roll a job's steps back.
+            failed_steps: The full names of the steps whose failures have ended the handler.
             limits: Reports the attempt's real cost to the job's limits, or pauses their keys.
         """
         request = pb.FailRequest(
@@ -270,6 +283,8 @@ class WorkCalls(EnqueueCalls):
             fence=fence,
             request_id=request_id or new_request_id(),
             final=final,
+            reason=f"FAILURE_REASON_{(reason or 'unspecified').upper()}",
+            failed_steps=failed_steps,
             limits=encode_reports(limits),
             retry_after_ms=None if retry_after is None else millis("retry_after", retry_after),
         )
@@ -288,7 +303,6 @@ class WorkCalls(EnqueueCalls):
         reason: str = "",
         count_attempt: bool = False,
         unstarted: bool = False,
-        between_steps: bool = False,
         limits: Sequence[LimitReport] = (),
         request_id: str | None = None,
     ) -> None:
@@ -300,7 +314,6 @@ class WorkCalls(EnqueueCalls):
             reason: Why the job was released or cancelled.
             count_attempt: True uses up an attempt, and puts the job behind the other jobs with the same priority.
             unstarted: You fetched the job ahead and never started it, so its count of `releases` does not rise.
-            between_steps: No step's function was cut short, so none has to fail or run again.
             limits: Reports the attempt's real cost to the job's limits, or pauses their keys.
         """
         request = pb.ReleaseRequest(
@@ -313,7 +326,6 @@ class WorkCalls(EnqueueCalls):
             reason=reason,
             count_attempt=count_attempt,
             unstarted=unstarted,
-            between_steps=between_steps,
             limits=encode_reports(limits),
         )
         await self._connection.call(request, pb.ReleaseResponse)
@@ -327,6 +339,7 @@ class WorkCalls(EnqueueCalls):
         checkpoint: Any = MISSING,
         usage: Usage | None = None,
         result: Any = MISSING,
+        result_error: str = "",
         keep: bool = False,
         exit_chain: bool = False,
         agent_status: Literal["continue", "hold", "done"] | None = None,
@@ -340,7 +353,7 @@ class WorkCalls(EnqueueCalls):
             add: The jobs to enqueue, at most 10,000 and 15 MiB. They become children of this job by default.
             keep: True keeps the job running instead of completing it. You cannot combine it with `result`, `exit_chain`
                 or `agent_status`.
-            fence, checkpoint, usage, result, exit_chain, agent_status, hold_reason, limits: See `ack`.
+            fence, checkpoint, usage, result, result_error, exit_chain, agent_status, hold_reason, limits: See `ack`.
 
         Raises:
             StaleFenceError: Another worker has the job.
@@ -359,6 +372,7 @@ class WorkCalls(EnqueueCalls):
             checkpoint_json=optional_json(checkpoint, "checkpoint"),
             usage=usage_report(usage),
             result_json=optional_json(result, "result"),
+            result_error=result_error,
             keep=keep,
             limits=encode_reports(limits),
             step_status="exit" if exit_chain else "",
@@ -404,7 +418,8 @@ class WorkCalls(EnqueueCalls):
                 until = said.lease_expires_at.ToDatetime(UTC) if said.HasField("lease_expires_at") else None
                 # If a budget has just stopped the job, the server still says "ok", but does not renew the lease.
                 is_stopped = said.budget_exceeded and not until
-                all_of.jobs[job_id] = Lease(said.status == "ok" and not is_stopped, until, said.budget_exceeded)
+                stop = enum_word(pb.StopCause, "STOP_CAUSE_", said.stop) if said.stop else None
+                all_of.jobs[job_id] = Lease(said.status == "ok" and not is_stopped, until, said.budget_exceeded, stop)
                 if said.steps_cursor:
                     all_of.cursors[job_id] = said.steps_cursor
         return all_of

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -134,9 +133,8 @@ class OutOfSpaceError(CorvoError):
 class JobCancelledError(CorvoError):
     """The handler should stop working on its job.
 
-    `reason` is `LEASE_LOST` if the job was cancelled or its lease expired, `SHUTDOWN` after the worker's
-    `shutdown_timeout`, or `TIMEOUT` after the job's `handler_timeout`. No step runs after it, unlike after
-    `JobCancelled`, with which a job that has steps can undo them.
+    `reason` is `TIMEOUT` after the job's `time_limit` or `handler_timeout`, and `SHUTDOWN` after the worker's
+    `shutdown_timeout`. It is `LEASE_LOST` if the job was cancelled, held, retried or deleted, or its lease expired.
     """
 
     def __init__(self, reason: str) -> None:
@@ -148,57 +146,49 @@ class SoftTimeLimitError(Exception):
 
 
 class StepFailed(CorvoError):
-    """A step has failed for good. Unless you catch it, the job runs its undos and is dead.
+    """A call has failed for good. Unless you catch it, its `reason` decides what happens to the job.
 
     Attributes:
-        step: The step's name.
+        step: The call's full name, such as `prepare/money/charge`.
         error: The stored error message. The original exception is not available, because a replay would not have it.
-        reason: `STEP_FAILED` if the step's function failed. Otherwise it is `CHILD_DEAD`, `CHILD_UNDO_FAILED`,
-            `CHILD_CANCELLED`,
-            `CHILD_DELETED`, `TOO_LARGE`, `INVALID_JSON`, `TIMED_OUT`, `INTERRUPTED` (its worker or its attempt ended),
-            `DEADLOCK`, `BUDGET_EXCEEDED` or `STEP_CANCELLED` (your handler has cancelled the step).
-        key: The step's idempotency key. Use it to void an action whose outcome you do not know, as after a timeout.
-        child_job_id: The ID of the step's child job, or None.
+        reason: `discarded`, `rejected` (by a person), `timed_out` (a wait) and `cancelled` (a child) are decisions,
+            after which the job rolls back. `exhausted` means that the attempts are used up, and undoes nothing.
+        key: The step's idempotency key, or None if it has no function. Use it to void an action with an unclear end.
+        child_job_id: The ID of the call's child job, or None.
+        actor, note: Who has rejected an approval and why, or None.
     """
 
-    def __init__(self, step: str, error: str, reason: str = "", child_job_id: str = "", key: str = "") -> None:
-        super().__init__(f'step "{step}" failed: {error}', reason=reason or "STEP_FAILED", code="aborted")
-        self.step, self.error, self.child_job_id = step, error, child_job_id or None
-        self.key = key
+    def __init__(
+        self,
+        step: str,
+        error: str,
+        reason: str,
+        *,
+        key: str | None = None,
+        child_job_id: str | None = None,
+        actor: str | None = None,
+        note: str | None = None,
+    ) -> None:
+        super().__init__(f'step "{step}" failed: {error}', reason=reason, code="aborted")
+        self.step, self.error, self.key, self.child_job_id = step, error, key, child_job_id
+        self.actor, self.note = actor, note
+        self._failed_steps: Sequence[str] = (step,)
 
 
-class JobCancelled(CorvoError):
-    """A step call raises this when its job has been asked to cancel. The job then runs its undos.
-
-    Steps that you start after you have received it run as usual. The job then ends as `cancelled`, whether your handler
-    returns or raises it again. It is not a `StepFailed`, so it does not trigger a fallback for a failed step.
-
-    Attributes:
-        step: The name of the step that was cancelled.
-        key: The step's idempotency key. Use it to void the action of a function that was stopped while it ran.
-        reason: Always `JOB_CANCELLED`.
-    """
-
-    def __init__(self, step: str, key: str = "") -> None:
-        super().__init__(f'the job was cancelled at step "{step}"', reason="JOB_CANCELLED", code="aborted")
-        self.step = step
-        self.key = key
-
-
-class Interrupted(asyncio.CancelledError):
+class Interrupted(BaseException):
     """Stops a handler in a step call, for example because its job is suspended. `job.cancelled` gives the reason.
 
     The process pool also raises it in a `def` handler that is cancelled or reaches its hard time limit.
-    `except Exception` does not catch it. If you catch it anyway, no more steps run and your result is ignored.
+    `except Exception` does not catch it. If you catch it in a step call, no more steps run and your result is ignored.
     """
 
 
 CANCELLATIONS = {
     "LEASE_LOST": (
-        "this worker no longer holds the job's lease: the job was cancelled, a budget stopped it, or the lease expired"
+        "the server has taken the job away: it was cancelled, held, retried or deleted, or its lease has expired"
     ),
     "SHUTDOWN": "the worker is shutting down",
-    "TIMEOUT": "the handler took longer than its handler_timeout",
+    "TIMEOUT": "the handler took longer than its time_limit or handler_timeout",
 }
 
 _BY_REASON: dict[str, type[CorvoError]] = {

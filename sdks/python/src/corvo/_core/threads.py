@@ -76,6 +76,14 @@ def post(loop: asyncio.AbstractEventLoop, function: Callable[..., object], *argu
         loop.call_soon_threadsafe(function, *arguments)
 
 
+def soon(loop: asyncio.AbstractEventLoop, function: Callable[..., object], *arguments: Any) -> None:
+    """Like `post`, but saves a system call if the caller is on that loop."""
+    if running_loop() is loop:
+        loop.call_soon(function, *arguments)
+    else:
+        post(loop, function, *arguments)
+
+
 def keep(tasks: set[asyncio.Task[None]], changed: asyncio.Event, work: Coroutine[Any, Any, None]) -> None:
     """Runs something in the background, and sets `changed` at its end. The event loop itself would forget it."""
     task = asyncio.create_task(work)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import traceback
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from subprocess import CalledProcessError
 from types import TracebackType
 
-from .._core.errors import JobCancelled, StepFailed
+from .._core.errors import StepFailed
 from .job import OnError
-from .outcome import Discard, Failed, Outcome, Retry, text_of
+from .outcome import Cancel, Discard, Failed, Outcome, Retry, text_of
 
 TEXT_MAX = 64 * 1024
 """The server truncates longer text."""
@@ -17,14 +17,45 @@ PROCESS_NOTE = "In the handler's process:"
 """Starts the note that holds the traceback of an exception from the process pool."""
 
 
+def _signals(error: BaseException | None) -> Iterator[Outcome | StepFailed]:
+    """Yields the outcomes and step failures among an error and its explicit causes."""
+    seen = set[int]()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        if isinstance(error, (Outcome, StepFailed)):
+            yield error
+        elif isinstance(error, ExceptionGroup) and all(inner := [list(_signals(one)) for one in error.exceptions]):
+            yield from (signal for signals in inner for signal in signals)
+        error = error.__cause__
+
+
 def outcome_in(error: BaseException) -> Outcome | None:
-    """Returns a raised outcome, or the first outcome in an exception group that contains only outcomes."""
+    """Returns the outcome that an error counts as, which is the first outcome or `StepFailed` among its causes."""
     if isinstance(error, (Retry, Discard)) and isinstance(error.__cause__, Outcome):
-        return error.__cause__  # Code that catches every exception must not override an outcome.
-    if not isinstance(error, ExceptionGroup):
-        return error if isinstance(error, Outcome) else None
-    outcomes = [outcome_in(one) for one in error.exceptions]
-    return outcomes[0] if all(outcomes) else None
+        error = error.__cause__  # Code that catches every exception must not override an outcome.
+    signals = list(_signals(error))
+    if not signals:
+        return None
+    if isinstance(outcome := signals[0], StepFailed):
+        why, outcome = outcome.reason, Discard()
+        outcome._why, outcome.__cause__ = why, error
+    outcome._failed_steps = list(dict.fromkeys(name for signal in signals for name in signal._failed_steps))
+    return outcome
+
+
+def error_of_group(errors: Sequence[BaseException]) -> BaseException:
+    """Chooses what a group raises, which then stands for the failed steps of all its branches."""
+
+    def rank(error: BaseException) -> int:
+        outcome = outcome_in(error)
+        if not isinstance(outcome, (Discard, Cancel)):
+            return 0
+        return 2 if isinstance(outcome, Discard) and outcome._why == "exhausted" else 1
+
+    chosen = min(errors, key=rank)
+    if first := next(_signals(chosen), None):
+        first._failed_steps = [name for error in errors for one in _signals(error) for name in one._failed_steps]
+    return chosen
 
 
 def has_signalled_subprocess(error: object) -> bool:
@@ -42,16 +73,8 @@ def has_signalled_subprocess(error: object) -> bool:
     return False
 
 
-def _step_failure_in(error: Exception) -> StepFailed | JobCancelled | None:
-    if isinstance(error, ExceptionGroup):
-        return next(filter(None, map(_step_failure_in, error.exceptions)), None)
-    return error if isinstance(error, (StepFailed, JobCancelled)) else None
-
-
 def apply_on_error(error: Exception, rules: Sequence[OnError | None]) -> Outcome:
     """Asks each `on_error` function for an outcome. If none has one, the attempt fails."""
-    if failure := _step_failure_in(error):  # Every retry would replay the same failure.
-        rules = [lambda _: Discard(str(failure))]
     for rule in rules:
         if rule is None:
             continue

@@ -8,7 +8,7 @@ from typing import Any, Generic, TypeVar
 
 from .._core.payload import parsed
 from .._gen.flow_types import Flow, decode_flow
-from .._gen.types_gen import AgentPosition, JobBatch, decode_agent_position, decode_job_batch
+from .._gen.types_gen import AgentPosition, JobBatch, Undoing, decode_agent_position, decode_job_batch, decode_undoing
 
 In = TypeVar("In")
 _EPOCH = datetime.fromtimestamp(0, UTC)
@@ -130,6 +130,11 @@ class FetchedJob(Generic[In]):
     def batch(self) -> JobBatch | None:
         """The batch that the job belongs to, or None. A batch's callback gets that batch, with its `counts`."""
         return decode_job_batch(self._message.batch) if self._message.HasField("batch") else None
+
+    @property
+    def undoing(self) -> Undoing | None:
+        """The step that this job reverses, with its `name`, `key`, `completed` and `result`, or None for other jobs."""
+        return decode_undoing(self._message.undoing) if self._message.HasField("undoing") else None
 
     @property
     def enqueued_at(self) -> datetime:

@@ -65,10 +65,12 @@ class JobDefinition(Generic[In, Out]):
         self.options = options
         self.collect = collect
         self.payload: Codec[In] = Codec(payload, "payload")
-        self.result: Codec[Out] = Codec(result, "result")
+        self.result: Codec[Out] = result_codec(result)
         self.handler: Callable[..., Any] | None = None
         self.takes = 1
         self.is_async = True
+        self.awaits = True
+        """The handler is `async def`, even if the wrapper of its decorator is not, so it takes a `Job`."""
         self.on_error: OnError | None = None
         self.handler_timeout: float | None = None
         self.process = False
@@ -147,6 +149,14 @@ def soft_limit(limit: Duration | None, *hard: Duration | None, process: bool, is
     if any(one and seconds("time_limit", one) <= soft for one in hard):
         raise ValueError(f"soft_time_limit is {soft:g} s, but it must be shorter than time_limit and handler_timeout")
     return soft
+
+
+def result_codec(declared: Any) -> Codec[Any]:
+    """A type that pydantic cannot describe counts as undeclared, because most results are never read."""
+    try:
+        return Codec(declared, "result")
+    except TypeError:
+        return Codec(Any, "result")
 
 
 def without_outcomes(declared: Any) -> Any:

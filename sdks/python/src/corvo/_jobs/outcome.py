@@ -1,4 +1,4 @@
-"""Outcomes, which a handler returns or raises to choose what happens to its job."""
+"""Outcomes, which a handler raises to choose what happens to its job."""
 
 from __future__ import annotations
 
@@ -32,7 +32,9 @@ class Usage:
 
 
 class Outcome(Exception):
-    """Tells the worker what to do with a job. Return or raise one of its subclasses in a handler or in `on_error`."""
+    """Tells the worker what to do with a job. Raise a subclass in a handler, or return it from `on_error`."""
+
+    _failed_steps: Sequence[str] = ()
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _revived, (type(self), self.args, self.__dict__)
@@ -78,9 +80,14 @@ class Snooze(Outcome):
 class Discard(Outcome):
     """Makes the job dead at once, even if it has attempts left. Use it for errors that a retry cannot fix.
 
+    A job with steps first runs their undos. In a step's function, it fails only that step.
+
     Args:
         reason: The error message to store. Default: the message of the exception that caused this outcome.
     """
+
+    _why = "discarded"
+    """The reason that the server is told. It differs if this outcome stands for a `StepFailed`."""
 
     def __init__(self, reason: str = "") -> None:
         self.reason = reason
@@ -192,22 +199,21 @@ class Failed(Outcome):
         super().__init__(text_of(error))
 
 
-class RolledBack(Discard):
-    """The outcome after the last undo. Only the SDK creates it, and the server gives the job its real error."""
+class Final(Failed):
+    """A failure that another attempt would repeat. Nobody has decided to give up, so a job with steps is parked."""
+
+
+class Parked(Final):
+    """The outcome after a mistake in the use of steps. `is_reported` is True once the server has parked the job."""
+
+    is_reported = False
 
 
 class Suspend(Outcome):
-    """The outcome of a handler that has to wait until `count` of `steps` have finished. Only the SDK creates it.
+    """The outcome of a handler whose job the server has suspended until one of `steps` has an outcome."""
 
-    `late_ms` is set if a branch of the handler calls a step afterwards, and `is_reported` once the job is suspended.
-    Without `steps`, the server has suspended the job by itself until its children have finished.
-    """
-
-    def __init__(self, steps: list[str], count: int, cursor: str) -> None:
-        self.late_ms, self.is_reported = 0, False
-        self.steps, self.count, self.cursor = steps, count, cursor
-        subject = f'step "{steps[0]}"' if steps else "its children"
-        super().__init__(f"waiting for {subject}" + (f" and {len(steps) - 1} more" if steps[1:] else ""))
+    def __init__(self, steps: Sequence[str]) -> None:
+        super().__init__(f'waiting for step "{steps[0]}"' + (f" and {len(steps) - 1} more" if steps[1:] else ""))
 
 
 def text_of(error: object) -> str:

@@ -3,27 +3,23 @@
 from __future__ import annotations
 
 import asyncio
-import threading
+import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from contextlib import AbstractAsyncContextManager, AbstractContextManager, nullcontext, suppress
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
 from functools import partial
 from typing import Any
 
 from .._core.errors import Interrupted, JobCancelledError
-from .._jobs.failures import described, outcome_in
+from .._jobs.failures import outcome_in
 from .._jobs.job import JobDefinition, OnError
-from .._jobs.outcome import Done, Failed, Outcome
+from .._jobs.outcome import Continue, Done, Failed, Hold, Outcome
 from .._jobs.trace import in_trace
-from ..steps.branches import Branch, current_branches
-from ..steps.calls import Steps
 from ..steps.context import StepContext, current_job
-from ..steps.sync_calls import BlockingSteps
 from .delivery import Job, SyncJob
-from .exits import install_factory
 
-Next = Callable[[], Awaitable[Any]]
-Middleware = Callable[[Job[Any, Any], Next], Awaitable[Any]]
-"""An `async def (job, call_next)` that wraps every handler. It must return the result of `await call_next()`."""
+Next = Callable[[], Coroutine[Any, Any, Any]]
+Middleware = Callable[[Job[Any, Any], Next], Awaitable[object]]
+"""An `async def (job, call_next)` that wraps every handler. What it returns is ignored. See `Worker.use`."""
 AroundJob = Callable[
     [Job[Any, Any] | SyncJob[Any, Any]], AbstractContextManager[Any] | AbstractAsyncContextManager[Any]
 ]
@@ -39,129 +35,194 @@ async def attempt(
     middleware: Sequence[Middleware] = (),
     on_error: OnError | None = None,
 ) -> Outcome:
-    """Runs the middleware and the handler. Raises only `CancelledError` and `KeyboardInterrupt`."""
+    """Runs the middleware and the handler. Raises only `KeyboardInterrupt`."""
     context = job._context
     context.on_error = (definition.on_error, on_error)
     token = current_job.set(context)
+    step: Next = partial(_run_handler, definition, job, execute)
+    for one in reversed(middleware):
+        step = partial(_through, one, job, step)
     try:
-        outcome = await _run_middleware(job, partial(_run_handler, definition, job, execute), middleware)
+        outcome = await _outcome_of(job, step)
         if context.is_cut_off and not isinstance(outcome, Failed):  # Middleware sees that error, but cannot replace it.
             outcome = Failed(JobCancelledError("SHUTDOWN"))
-        if context.execution:
-            # Middleware may choose another outcome for a step's error, as it may for the handler's own.
-            if not isinstance(context.verdict, Failed):
-                outcome = context.verdict or outcome
-            outcome = await context.call(context.execution.finish(outcome))
-        return outcome
+        if context.lease.is_ours:
+            with suppress(asyncio.CancelledError):  # A request to stop can cross the handler's end.
+                await context.flush()
+        return context.verdict or outcome
     finally:
         context.close()
         with suppress(ValueError):  # The garbage collector closes a stuck handler in another context.
             current_job.reset(token)
 
 
+async def _outcome_of(job: Job[Any, Any], step: Next) -> Outcome:
+    context = job._context
+    try:
+        with in_trace(job, context.worker_span):
+            try:
+                return Done(await step())
+            except (Outcome, Interrupted) as raised:  # The span must not take them for errors.
+                return outcome_for(raised, context)
+    except (KeyboardInterrupt, GeneratorExit):
+        raise
+    except BaseException as error:  # noqa: BLE001 - even `SystemExit` would end each worker that gets the job
+        return outcome_for(error, context)
+
+
+def outcome_for(error: BaseException, context: StepContext) -> Outcome:
+    """Returns the outcome of an attempt that has ended with an exception."""
+    if context.process_failure and context.process_failure.__cause__ is error:
+        return context.process_failure
+    if outcome := context.verdict or outcome_in(error):
+        return outcome
+    if context.lease.cancelled and isinstance(error, (asyncio.CancelledError, Interrupted)):
+        error = context.lease.error().with_traceback(error.__traceback__)
+    is_cancelled = isinstance(error, JobCancelledError) and error.reason != "TIMEOUT"
+    if is_cancelled or context.is_cut_off or not isinstance(error, Exception):  # `on_error` must not override these.
+        return Failed(error)
+    return context.outcome_of(error)
+
+
 async def _run_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], execute: Execute) -> Any:
-    """Returns or raises what middleware should see. Outcomes are returned, so that no span takes them for errors."""
     context = job._context
     context.is_cut_off = False
     try:
-        returned = await execute(definition, job)
-    except (KeyboardInterrupt, GeneratorExit):
-        raise
+        return await execute(definition, job)
     except BaseException as error:
-        returned = context.verdict or outcome_in(error)
-        if returned is None:
-            context.is_cut_off |= context.is_from_shutdown(error)
+        context.is_cut_off |= context.is_from_shutdown(error) and not outcome_in(error)
+        raise
+
+
+class _Rest:
+    """The `call_next` of one middleware. It keeps what the handler has done, so that the middleware cannot drop it."""
+
+    def __init__(self, step: Next) -> None:
+        self._step = step
+        self._work: Coroutine[Any, Any, Any] | None = None
+        self._ended = asyncio.Event()
+        self._result: Any = None
+        self._error: BaseException | None = None
+
+    def __call__(self) -> Coroutine[Any, Any, Any]:
+        self._work = self._run()
+        return self._work
+
+    async def _run(self) -> Any:
+        self._ended.clear()
+        try:
+            self._result, self._error = await self._step(), None
+        except BaseException as error:
+            self._error = error
             raise
-    verdict = context.verdict
-    if isinstance(ending := verdict or returned, Failed):
-        context.is_cut_off |= context.is_from_shutdown(ending.error)
-    if isinstance(verdict, Failed) and isinstance(verdict.error, BaseException):
-        raise verdict.error
-    return verdict or returned
+        finally:
+            self._ended.set()
+        return self._result
+
+    async def wait(self) -> None:
+        """Waits for a handler that the middleware has called and not awaited."""
+        if self._work and not self._ended.is_set():
+            await asyncio.sleep(0)  # This lets a task begin that the middleware has made for it.
+            if inspect.getcoroutinestate(self._work) == inspect.CORO_CREATED:
+                await self._work
+            elif inspect.getcoroutinestate(self._work) != inspect.CORO_CLOSED:
+                await self._ended.wait()
+
+    def result(self) -> Any:
+        """Returns or raises what the handler did."""
+        if not self._ended.is_set():
+            remedy = "Await call_next(), or raise an outcome such as corvo.Done() to skip the handler."
+            raise RuntimeError(f"A middleware returned without running the handler. {remedy}")
+        if self._error is not None:
+            raise self._error
+        return self._result
 
 
-async def _run_middleware(job: Job[Any, Any], step: Next, middleware: Sequence[Middleware]) -> Outcome:
-    context = job._context
-    for one in reversed(middleware):
-        step = _wrapped(one, job, step)
+async def _through(middleware: Middleware, job: Job[Any, Any], step: Next) -> Any:
+    rest = _Rest(step)
     try:
-        with in_trace(job, context.worker_span):
-            returned = await step()
-    except Outcome as outcome:
-        return outcome_in(outcome) or outcome
-    except Exception as error:  # noqa: BLE001 - whatever a handler raises fails its attempt
-        if context.process_failure and context.process_failure.__cause__ is error:
-            return context.process_failure
-        if isinstance(error, JobCancelledError) or context.is_cut_off:  # `on_error` must not override these
-            return Failed(error)
-        return context.verdict or context.outcome_of(error, context.on_error)
-    except asyncio.CancelledError:
-        if context.verdict:
-            return context.verdict
-        raise
-    except KeyboardInterrupt:
-        raise
-    except BaseException as error:  # noqa: BLE001 - `SystemExit` would end each worker that gets the job
-        return Failed(error)
-    return returned if isinstance(returned, Outcome) else Done(returned)
+        await middleware(job, rest)
+    finally:
+        await rest.wait()
+    return rest.result()
 
 
 async def call_handler(definition: JobDefinition[Any, Any], job: Job[Any, Any], around: AroundJob | None = None) -> Any:
     """Calls a handler on the current thread. For a `def` handler, this coroutine never suspends."""
-    context = job._context
-    if context.job.steps_cursor:
-        await context.load(blocking=not definition.is_async)
-    is_job_used = around or definition.takes == 2
-    given = job.for_thread() if is_job_used and not definition.is_async else job
-    manager: Any = around(given) if around else nullcontext()
-    if around and definition.is_async and hasattr(manager, "__aenter__"):
-        async with manager:
-            return await call_handler(definition, job)
-    with manager:
-        context.get_job = (lambda: given) if is_job_used or definition.is_async else job.for_thread
-        context.owner = asyncio.current_task() if definition.is_async else threading.get_ident()
+    if around:
+        returned = await _call_inside(around, definition, job)
+    else:
+        returned = await _call(definition, job, None)
+    if isinstance(returned, Outcome):  # From here on, an outcome is always raised.
+        raise returned
+    return returned
+
+
+async def _call_inside(around: AroundJob, definition: JobDefinition[Any, Any], job: Job[Any, Any]) -> Any:
+    """The context manager sees the handler's error and may replace it, but cannot swallow it."""
+    given = job if definition.is_async else job.for_thread()
+    manager: Any = around(given)
+    raised: list[BaseException] = []
+
+    async def call() -> Any:
         try:
-            returned = definition(*(job.payload, given)[: definition.takes])
-            if definition.is_async and definition.takes == 2:
-                returned = await _follow(definition, job, returned)
-            elif definition.is_async:
-                returned = await returned
+            return await _call(definition, job, given)
+        except (Done, Continue, Hold) as success:  # A transaction must not take it for a failure.
+            return success
         except BaseException as error:
-            if not context.rollback or _is_from_outside(error, context):
-                # `around` may replace the error.
-                context.is_cut_off = context.is_from_shutdown(error) and not outcome_in(error)
-                raise
-            if not isinstance(error, asyncio.CancelledError):
-                context.rollback.obstacle = context.rollback.obstacle or described(Failed(error))[0]
-        finally:
-            context.leave_handler()
-        if not context.rollback:
-            return returned
-        steps: Steps = job if definition.is_async else BlockingSteps(context)
-        return await steps._roll_back(context.rollback)
+            job._context.is_cut_off = job._context.is_from_shutdown(error) and not outcome_in(error)
+            raised.append(error)
+            raise
+
+    if definition.is_async and hasattr(manager, "__aenter__"):
+        async with manager:
+            return await call()
+    else:
+        with manager:
+            return await call()
+    raise raised[0]
 
 
-def _is_from_outside(error: BaseException, context: StepContext) -> bool:
-    """Whether an exception comes neither from the handler nor from its steps."""
-    if isinstance(error, Interrupted) and context.lease.cancelled in ("LEASE_LOST", "TIMEOUT"):
-        return True
-    if isinstance(error, asyncio.CancelledError):
-        return not context.verdict and isinstance(context.owner, asyncio.Task) and bool(context.owner.cancelling())
-    return isinstance(error, (KeyboardInterrupt, GeneratorExit))
-
-
-async def _follow(definition: JobDefinition[Any, Any], job: Job[Any, Any], work: Coroutine[Any, Any, Any]) -> Any:
-    """Awaits a handler that can use steps, which need to know its tasks."""
-    branches = job._context.track()
-    branches.package = str(definition.__module__).partition(".")[0]
-    install_factory(asyncio.get_running_loop())
-    token = current_branches.set(branches)
+async def _call(definition: JobDefinition[Any, Any], job: Job[Any, Any], given: Any) -> Any:
+    """Runs the handler as the outermost branch of its steps."""
+    context, blocking = job._context, not definition.is_async
+    if definition.awaits:
+        given = job
+    elif given is None and definition.takes == 2:
+        given = job.for_thread()
+    context.get_job = job.for_thread if given is None else lambda: given
+    if not blocking:
+        context.follow(asyncio.current_task())
+    if context.execution:
+        raise RuntimeError("middleware called a handler again that has used steps; raise corvo.Retry instead")
+    context.is_in_handler = True
     try:
-        return await Branch(branches, work)
+        if context.job.steps_cursor:
+            await context.load(blocking=blocking)
+        context.has_begun = True
+        returned = definition(*(job.payload, given)[: definition.takes])
+        if not blocking:
+            returned = await returned
+        elif inspect.isawaitable(returned):  # A decorator has hidden an `async def` handler behind a `def`.
+            returned = await context.call(_awaited(returned, context), blocking=True)
+    except GeneratorExit:
+        raise
+    except BaseException as error:
+        if context.execution:
+            await context.end_steps(error, blocking=blocking)
+        raise
     finally:
-        with suppress(ValueError):  # The garbage collector closes a stuck handler in another context.
-            current_branches.reset(token)
+        context.is_in_handler = False
+    if context.execution:
+        await context.end_steps(returned if isinstance(returned, Outcome) else None, blocking=blocking)
+    return returned
 
 
-def _wrapped(middleware: Middleware, job: Job[Any, Any], step: Next) -> Next:
-    return lambda: middleware(job, step)
+async def _awaited(work: Awaitable[Any], context: StepContext) -> Any:
+    context.follow(asyncio.current_task())
+    if context.lease.cancelled:
+        context.cancel(context.lease.cancelled)
+    try:
+        return await work
+    except SystemExit as error:  # It would end the event loop.
+        raise RuntimeError(f"SystemExit: {error.code}") from error

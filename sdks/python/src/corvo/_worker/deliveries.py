@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import math
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -14,12 +15,14 @@ from typing import Any
 from corvo.v1 import worker_pb2 as pb
 
 from .._client.client import Client
-from .._core.errors import CorvoError, JobCancelledError
+from .._core.calls import fill
+from .._core.errors import CorvoError
 from .._core.threads import Threads, keep, post, run, until
-from .._jobs.failures import apply_on_error
 from .._jobs.flow import encode_reports
 from .._jobs.job import JobDefinition, OnError
-from .._jobs.outcome import Continue, Discard, Done, Failed, Hold, Outcome, Suspend
+from .._jobs.lease import LeaseState
+from .._jobs.outcome import Continue, Done, Failed, Final, Hold, Outcome
+from .._jobs.results import unstored
 from .._transport.connection import Connection
 from .._transport.servers import Servers
 from ..pool.options import PoolOptions
@@ -27,8 +30,8 @@ from ..pool.pool import Member, Pool
 from ..steps.context import StepContext
 from ..steps.host import StepHost
 from .acks import ack_item
-from .attempt import AroundJob, Middleware, attempt, call_handler
-from .delivery import Job, LeaseState
+from .attempt import AroundJob, Middleware, attempt, call_handler, outcome_for
+from .delivery import Job
 from .exits import contain_exits
 from .frames import FrameLoop
 from .heartbeats import Held
@@ -42,8 +45,6 @@ _LAST_CHECKPOINT_S = 2.0
 _LAST_REPORTS_S = 5.0
 _LAST_ACKS_S = 1.0
 """How long to wait for the server to confirm jobs that finished just before the shutdown timeout."""
-_EARLY_NOTICE_S = 0.25
-"""The server starts to count a time limit earlier, so its notice can arrive this long before the worker's timer."""
 _POOL_HORIZON = 8
 """The pool fetches this many times further ahead, because a process that waits for a job leaves a whole core idle."""
 _UNACKED_MAX = 2_000
@@ -61,7 +62,7 @@ class _Delivery:
         task: The task of its handler, while that runs.
         finished: It has an outcome that the server is being told, or it no longer belongs to this worker.
         stuck: Its handler ignored a cancellation, and has lost its slot.
-        grace: Fires if its handler does not return after a step has interrupted it.
+        grace: Fires if its handler does not end in time after it was asked to stop.
         member: The process of the pool that is reserved for it, while it runs.
     """
 
@@ -140,7 +141,6 @@ class Deliveries:
         self._has_other_queues = True
         self._pool_frames = FrameLoop(connection, servers, options, handling.queues, self, self._pool_demand)
         self._steps = StepHost(connection, self._loop, stuck_grace=options.stuck_grace)
-        self._steps.on_interrupt = self._interrupted
         self.frames = FrameLoop(connection, servers, options, handling.queues, self, self._demand)
         self._frame_loops = [self.frames]
         self.threads = Threads("corvo-handler")
@@ -244,13 +244,13 @@ class Deliveries:
             context, lease_state, definition.payload.decode, self._connection, self._handling.state
         )
         delivery = _Delivery(job, definition, lease_state, time.monotonic())
-        lease_state.lose = partial(post, self._loop, self._lost, delivery)
+        lease_state.on_stop = partial(post, self._loop, self._ask_to_stop, delivery)
         return delivery
 
     def _take(self, deliveries: Sequence[_Delivery]) -> None:
         for one in deliveries:
             if earlier := self._held.get(one.job.id):  # no heartbeat will ask for it any more
-                self._lost(earlier)
+                self._ask_to_stop(earlier, "LEASE_LOST", is_lost=True)
             self._held[one.job.id] = one
             if one.definition.process and one.definition.queue not in self._pooled:
                 self._add_to_pool({one.definition.queue: one.definition})
@@ -292,7 +292,7 @@ class Deliveries:
     def _release(self, delivery: _Delivery) -> None:
         """Removes a job that needs no further report to the server."""
         job_id = delivery.job.id
-        delivery.lease_state.lose = lambda: None  # breaks a reference cycle, so that the payload is freed at once
+        delivery.lease_state.on_stop = None  # breaks a reference cycle, so that the payload is freed at once
         if self._held.get(job_id) is delivery:
             del self._held[job_id]
         if self.leases.get(job_id) == (delivery.job.fence, delivery.lease_state):
@@ -301,24 +301,25 @@ class Deliveries:
     # One job.
 
     async def _attempt(self, delivery: _Delivery) -> None:
-        timeout = delivery.definition.handler_timeout
-        timer = self._loop.call_later(timeout, self._expire, delivery) if timeout else None
-        limit_ms, limit_timer = delivery.job._message.time_limit_ms, None
-        if limit_ms:
-            left = delivery.received_at + limit_ms / 1000 - time.monotonic()
-            limit_timer = self._loop.call_later(left, self._lost, delivery)
+        definition, context, started_at = delivery.definition, delivery.job._context, time.monotonic()
+        timeout = definition.handler_timeout
+        if limit_ms := delivery.job._message.time_limit_ms:
+            timeout = min(timeout or math.inf, delivery.received_at + limit_ms / 1000 - started_at)
+        timer = None if timeout is None else self._loop.call_later(timeout, self._ask_to_stop, delivery, "TIMEOUT")
         # If the task were cancelled before it ran, it would never get here, and its slot would never be freed.
         delivery.task = asyncio.current_task()
+        if definition.is_async and not definition.process:
+            context.task = delivery.task
+        context.give_up = partial(self._start_grace, delivery)
         rules = self._handling
         contain_exits(self._loop)
-        started_at = time.monotonic()
+        outcome: Outcome
         try:
             if delivery.lease_state.cancelled:
-                raise asyncio.CancelledError(delivery.lease_state.cancelled)
-            execute = delivery.member.run if delivery.member else self._execute
-            outcome = await attempt(delivery.definition, delivery.job, execute, rules.middleware, rules.on_error)
-        except asyncio.CancelledError as error:
-            outcome = Failed(error)
+                outcome = Unstarted()
+            else:
+                execute = delivery.member.run if delivery.member else self._execute
+                outcome = await attempt(definition, delivery.job, execute, rules.middleware, rules.on_error)
         except KeyboardInterrupt as error:  # it may be a Ctrl-C: the first one stops the worker, the second one ends it
             if self._finishing:
                 raise
@@ -327,8 +328,6 @@ class Deliveries:
         finally:
             if timer:
                 timer.cancel()
-            if limit_timer:
-                limit_timer.cancel()
             if delivery.grace:
                 delivery.grace.cancel()
             if delivery.member:
@@ -355,14 +354,9 @@ class Deliveries:
             self._release(delivery)
         elif delivery.finished:
             return
-        elif isinstance(outcome, Failed) and delivery.job._context.is_shutting_down:
+        elif type(outcome) is Failed and delivery.job._context.is_shutting_down:
             self._report(delivery, delivery.job._shutdown_outcome())
-        else:
-            self._conclude(delivery, outcome)
-
-    def _conclude(self, delivery: _Delivery, outcome: Outcome) -> None:
-        """Reports the outcome of an attempt."""
-        if isinstance(outcome, (Done, Continue, Hold)):
+        elif isinstance(outcome, (Done, Continue, Hold)):
             self._acknowledge(delivery, outcome)
         else:
             self._report(delivery, outcome)
@@ -370,16 +364,16 @@ class Deliveries:
     def _acknowledge(self, delivery: _Delivery, outcome: Done | Continue | Hold) -> None:
         try:
             item = ack_item(delivery.job, outcome, delivery.definition.result.encode)
-        except Exception as error:  # noqa: BLE001 - a result that is too large, has no JSON, or has the wrong type
-            # Another attempt would repeat the handler's work, and fail in the same way.
-            discard = Discard()
-            discard.__cause__ = error
-            self._report(delivery, discard)
+        except Exception as error:  # noqa: BLE001 - another attempt would fail in the same way
+            self._report(delivery, Final(error))
             return
+        if delivery.job._message.HasField("flow"):
+            item.limits.extend(encode_reports(delivery.job._limit_reports()))
+        self._send_ack(delivery, item)
+
+    def _send_ack(self, delivery: _Delivery, item: pb.AckBatchItem) -> None:
         message = delivery.job._message
         has_limits = message.HasField("flow") and bool(message.flow.limits)
-        if has_limits:
-            item.limits.extend(encode_reports(delivery.job._limit_reports()))
         delivery.finished = True
         self._acknowledging[item.job_id, item.fence] = delivery
         if delivery.definition.process:
@@ -393,9 +387,13 @@ class Deliveries:
         """Takes the server's response to an acknowledgement."""
         delivery = self._acknowledging.pop((ack.job_id, ack.fence))
         if outcome in _INVALID:
-            # After an invalid result, another attempt would repeat the handler's work, and fail in the same way.
-            kind = Discard if error and (error.code == "invalid_argument" or error.reason == "TOO_LARGE") else Failed
-            self._report(delivery, kind(f"the result was rejected: {error or 'it would exceed a budget'}"))
+            is_final = error and (error.code == "invalid_argument" or error.reason == "TOO_LARGE")
+            if error and is_final and ack.result_json not in ("", "null"):
+                fill(ack, result_json="", result_error=unstored(ack.job_id, error).reason)
+                self._send_ack(delivery, ack)
+            else:
+                kind = Final if is_final else Failed
+                self._report(delivery, kind(f"the result was rejected: {error or 'it would exceed a budget'}"))
             return
         if outcome in _ACKED:
             self._options.tell(WorkerEvent("acked", job=delivery.job))
@@ -418,45 +416,45 @@ class Deliveries:
         self._release(delivery)
         self.proceed()
 
-    # Cancellation.
+    # The request to stop.
 
-    def _lost(self, delivery: _Delivery) -> None:
-        """Cancels a job whose lease is lost, or whose time limit has passed so that the server fails the attempt.
+    def _ask_to_stop(self, delivery: _Delivery, reason: str, is_lost: bool = False) -> None:
+        """Asks a handler to stop. Unless the lease is lost, the worker renews it, and reports what the handler does.
 
-        A finished job is left alone, because the response to its acknowledgement reveals the loss.
+        A finished job is left alone, because the response to its report reveals what has happened.
         """
-        if delivery.finished or not delivery.lease_state.is_ours:
+        lease = delivery.lease_state
+        if delivery.finished or not lease.is_ours or (is_lost and lease.is_leaving):
             return
-        delivery.finished = True
-        limit = delivery.job.time_limit
-        is_overdue = limit and time.monotonic() - delivery.received_at >= limit - _EARLY_NOTICE_S
-        detail = f"it has exceeded its time limit of {limit:g} s" if is_overdue else None
-        execution = delivery.job._context.execution
-        if execution and execution.may_be_suspended and not is_overdue:
-            self._options.tell(WorkerEvent("suspended", job=delivery.job, detail=str(Suspend([], 0, ""))))
-        else:
-            error = None if is_overdue else delivery.lease_state.lost_error()
-            self._options.tell(WorkerEvent("lease_lost", job=delivery.job, detail=detail, error=error))
-        self._cancel(delivery, "TIMEOUT" if is_overdue else "LEASE_LOST")
+        is_first = not lease.cancelled
+        lease.cancelled, lease.is_lost = lease.cancelled or reason, is_lost
+        if is_lost or (is_first and reason != "SHUTDOWN"):
+            self._options.tell(WorkerEvent("lease_lost" if is_lost else "asked_to_stop", delivery.job, lease.error()))
+        if is_first:
+            if delivery.member:
+                delivery.member.cancel(reason)
+            delivery.job._context.cancel(reason)
+        if reason != "SHUTDOWN" and not delivery.grace:  # A shutdown has its own deadline.
+            self._start_grace(delivery, self._options.stuck_grace)
         if delivery in self._ready:
             self._ready.remove(delivery)
-        self._release(delivery)
+            if not is_lost:
+                self._report(delivery, Unstarted())
+        if is_lost:
+            delivery.finished = True
+            self._release(delivery)
         self.proceed()
 
-    def _cancel(self, delivery: _Delivery, reason: str) -> None:
-        """Tells a handler to stop. Its slot is free when it has returned, or after the grace period."""
-        delivery.lease_state.cancelled = reason
-        if delivery.member:
-            delivery.member.cancel(reason)
-        if delivery.task and delivery.definition.is_async and not delivery.definition.process:
-            delivery.task.cancel(reason)
-        if execution := delivery.job._context.execution:
-            execution.cancel(reason)
-        if delivery.task and reason != "SHUTDOWN":
-            self._loop.call_later(self._options.stuck_grace, self._abandon, delivery)
+    def _start_grace(self, delivery: _Delivery, seconds: float) -> None:
+        """Gives a handler so many seconds to end, unless it already has less."""
+        if delivery.grace and delivery.grace.when() > self._loop.time() + seconds:
+            delivery.grace.cancel()
+            delivery.grace = None
+        if delivery.task and not delivery.grace:
+            delivery.grace = self._loop.call_later(seconds, self._give_up, delivery)
 
-    def _abandon(self, delivery: _Delivery) -> None:
-        """Frees the slot of a handler that is still running long after its cancellation."""
+    def _give_up(self, delivery: _Delivery) -> None:
+        """Frees the slot of a handler that is still running after its grace period, and reports without it."""
         if delivery.task is None or delivery.stuck:
             return
         delivery.stuck = True
@@ -464,36 +462,9 @@ class Deliveries:
         self.stuck += 1
         detail = f"its handler is still running {self._options.stuck_grace:g} s after it was cancelled"
         self._options.tell(WorkerEvent("stuck", job=delivery.job, detail=detail))
+        context = delivery.job._context
+        self._end(delivery, context.verdict or outcome_for(delivery.lease_state.error(), context))
         self.proceed()
-
-    def _interrupted(self, job: pb.FetchBatchJob, grace: float) -> None:
-        """Gives a handler that a step has interrupted the grace period to clean up."""
-        delivery = self._held.get(job.job_id)
-        if delivery and delivery.task and delivery.job.fence == job.fence:
-            delivery.grace = self._loop.call_later(grace, self._end_without_handler, delivery)
-
-    def _end_without_handler(self, delivery: _Delivery) -> None:
-        self._abandon(delivery)
-        if verdict := delivery.job._context.verdict:
-            self._end(delivery, verdict)
-
-    def _expire(self, delivery: _Delivery) -> None:
-        """The attempt took too long, unless a commit has ended the job or another worker has it."""
-        if delivery.lease_state.is_ours:
-            self._cancel(delivery, "TIMEOUT")
-            rules = (delivery.definition.on_error, self._handling.on_error)
-            outcome = apply_on_error(JobCancelledError("TIMEOUT"), rules)
-            if delivery.member and delivery.member.is_running:
-                delivery.finished = delivery.lease_state.is_cleaning_up = True
-                keep(self._reports, self._changed, self._conclude_after(delivery.member, delivery, outcome))
-            else:
-                self._conclude(delivery, outcome)
-
-    async def _conclude_after(self, member: Member, delivery: _Delivery, outcome: Outcome) -> None:
-        """Keeps the job until its process has ended, because the handler's clean-up could destroy a retry's work."""
-        await member.ended.wait()
-        if not delivery.lease_state.acknowledged:
-            self._conclude(delivery, outcome)
 
     # Shutdown.
 
@@ -527,7 +498,7 @@ class Deliveries:
         left = [one for one in self._held.values() if not one.finished]
         for delivery in left:
             self._options.tell(WorkerEvent("given_up", job=delivery.job))
-            self._cancel(delivery, "SHUTDOWN")
+            self._ask_to_stop(delivery, "SHUTDOWN")
         if left:
             await until(self._changed, lambda: self.running == 0, _LAST_CHECKPOINT_S)
         for delivery in left:

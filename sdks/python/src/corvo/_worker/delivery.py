@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, Generic, Literal, get_args
 
@@ -11,80 +12,38 @@ from typing_extensions import TypeVar
 
 from .._client.work_calls import Committed, Heartbeat, WorkCalls
 from .._core.conversions import one_of
-from .._core.errors import Interrupted, JobCancelledError, NotFoundError, StaleFenceError, WrongStateError
-from .._core.payload import MISSING
+from .._core.errors import (
+    CorvoError,
+    Interrupted,
+    JobCancelledError,
+    NotFoundError,
+    StaleFenceError,
+    WrongStateError,
+)
+from .._core.payload import MISSING, json_text
 from .._core.threads import run
 from .._jobs.fetched_job import FetchedJob
-from .._jobs.flow import COST_MAX, LimitReport, units
+from .._jobs.flow import LimitReport, units
 from .._jobs.job import NewJob
-from .._jobs.outcome import Discard, Outcome, RateLimited, Release, Usage
+from .._jobs.lease import LeaseState
+from .._jobs.outcome import Final, Outcome, RateLimited, Release, Usage
+from .._jobs.results import Unstored, stored_result
 from .._transport.connection import Connection
 from ..steps.calls import Steps
 from ..steps.context import StepContext
 from ..steps.output import LogLevel, data_entry, log_entry, text_entries
 from ..steps.sync_calls import SyncSteps
+from ..steps.turns import Branch
 
 In = TypeVar("In", default=Any)
 State = TypeVar("State", default=Any)
-
-
-@dataclass(slots=True)
-class LeaseState:
-    """What the worker knows about a job's lease.
-
-    Attributes:
-        cancelled: `LEASE_LOST`, `SHUTDOWN` or `TIMEOUT`, or None while the handler may continue.
-        acknowledged: A commit has finished the job, so the handler's return value is ignored.
-        is_stopping: The worker has begun to shut down, so no step's function starts any more.
-        lease_expires_at: When the lease expires, by the server's clock. It is None until the first heartbeat.
-        is_cleaning_up: The handler has timed out, but the lease is renewed until its process has ended.
-        can_resume: The handler has saved a checkpoint or used a step.
-        was_signalled: The handler's process of the pool has received SIGTERM or SIGINT.
-        charges: The limit and the cost of each call of `charge`.
-        stop_reason: Names the budget that has stopped the job, if any.
-        lose: Called when the server says that the lease is lost.
-        on_cursor: Called from any thread with the cursor of the job's steps, if a heartbeat has one.
-    """
-
-    cancelled: str | None = None
-    acknowledged: bool = False
-    is_stopping: bool = False
-    is_cleaning_up: bool = False
-    can_resume: bool = False
-    was_signalled: bool = False
-    lease_expires_at: datetime | None = None
-    charges: list[tuple[str, int]] = field(default_factory=list)
-    stop_reason: str = ""
-    lose: Callable[[], None] = lambda: None
-    on_cursor: Callable[[str], None] = lambda _: None
-
-    @property
-    def is_ours(self) -> bool:
-        """Whether the worker still wants the lease."""
-        return self.cancelled in (None, "SHUTDOWN") and not self.acknowledged
-
-    def watch_cursor(self, listener: Callable[[str], None]) -> None:
-        """Replaces `on_cursor`."""
-        self.on_cursor = listener
-
-    def lost_error(self) -> JobCancelledError:
-        """Returns the error that says why the lease is lost."""
-        error = JobCancelledError("LEASE_LOST")
-        if self.stop_reason:
-            error.args = (f"a budget has stopped the job: {self.stop_reason}",)
-        return error
-
-    def report_loss(self, stop_reason: str = "") -> JobCancelledError:
-        """Tells the worker that the lease is lost, and returns the error for the handler."""
-        self.stop_reason = stop_reason
-        self.lose()
-        return self.lost_error()
+log = logging.getLogger("corvo")
 
 
 class _Held(FetchedJob[In], Generic[In, State]):
     """The shared base of `Job` and `SyncJob`."""
 
-    __slots__ = ("__weakref__", "_context", "_lease_state", "connection", "state")
+    __slots__ = ("__weakref__", "_context", "_lease_state", "_own_branch", "connection", "state")
 
     def __init__(
         self, context: StepContext, lease: LeaseState, read: Callable[[str], In], connection: Connection, state: State
@@ -94,13 +53,14 @@ class _Held(FetchedJob[In], Generic[In, State]):
         self.connection = connection
         self._lease_state = lease
         self._context = context
+        self._own_branch: Branch | None = None
 
     @property
     def cancelled(self) -> str | None:
         """Why the handler should stop, or None if it may continue.
 
         The reasons are `LEASE_LOST`, `SHUTDOWN`, `TIMEOUT`, `SUSPENDED` (the job has to wait for a step) and
-        `STEP_FAILED` (a step has stopped the attempt).
+        `INTERRUPTED` (the steps have stopped the handler for another reason).
         """
         return self._lease_state.cancelled or self._context.interruption
 
@@ -112,14 +72,14 @@ class _Held(FetchedJob[In], Generic[In, State]):
     def raise_if_cancelled(self) -> None:
         """Raises `JobCancelledError` if the handler should stop. Call it regularly in a long `def` handler."""
         if self._lease_state.cancelled:
-            raise JobCancelledError(self._lease_state.cancelled)
+            raise self._lease_state.error()
         if self._context.interruption:
             raise Interrupted
 
     def write(self, text: str) -> None:
         """Streams text, such as a model's tokens, to the job's output. Do not await it.
 
-        Like `data`, it skips what an earlier run of the handler has already written.
+        Like all output outside of steps, it is dropped while the handler replays its recorded steps.
         """
         self._context.emit(text_entries(text))
 
@@ -155,60 +115,73 @@ class _Held(FetchedJob[In], Generic[In, State]):
 
     def _limit_reports(self, outcome: Outcome | None = None) -> list[LimitReport]:
         """Returns what the attempt reports to its limits. Raises `ValueError` if the outcome names another limit."""
-        costs: dict[str, int] = {}
-        for limit, cost in self._lease_state.charges:
-            costs[limit] = min(COST_MAX, costs.get(limit, 0) + cost)
+        costs = self._lease_state.costs()
         paused = []
         if isinstance(outcome, RateLimited):
             limit = self._own_limit("RateLimited", outcome.limit)
             paused.append(LimitReport(limit, cost=costs.pop(limit, 0), pause=outcome.pause))
         return [*paused, *(LimitReport(limit, cost=cost) for limit, cost in costs.items())]
 
-    def _shutdown_outcome(self) -> Release | Discard:
+    def _shutdown_outcome(self) -> Release | Final:
         """Returns the outcome of a handler that the worker's shutdown has cut off."""
         if self._context.may_restart:
             return Release()
-        return Discard(
+        return Final(
             "the worker shut down before the handler finished, and a job with a single attempt is not started again; "
             "raise shutdown_timeout or max_attempts"
         )
 
     def _calls(self) -> WorkCalls:
-        """Raises `JobCancelledError` after a cancellation, unless the handler may still save its state."""
-        if self._lease_state.cancelled not in (None, "SHUTDOWN"):
-            self.raise_if_cancelled()
+        if self._lease_state.is_lost:
+            raise self._lease_state.error()
         return WorkCalls(self.connection)
 
+    def _taken_away(self, *, by_budget: bool = False, is_lost: bool = False) -> JobCancelledError:
+        """Tells the worker that the server no longer accepts this handler's work, and returns the handler's error."""
+        if by_budget:
+            self._lease_state.stop_reason = "per-job budget exceeded"
+        self._lease_state.stop(None, is_lost=is_lost)
+        return self._lease_state.error()
+
     async def _commit(self, **words: Any) -> Committed:
-        is_halted = self._context.verdict or self._context.rollback
-        if (not words["keep"] or words.get("add")) and is_halted and self._lease_state.is_ours:
-            raise Interrupted  # The job still has steps to run.
-        if not words["keep"]:
-            if self._context.execution:
-                self._context.execution.output.end(has_returned=True)
-            await self._context.flush(blocking=isinstance(self, SyncJob))
-        limits = () if words["keep"] else self._limit_reports()
+        context, keep, blocking = self._context, words["keep"], isinstance(self, SyncJob)
+        if context.execution and (not keep or words.get("add")):
+            await context.call(context.execution.prepare_commit(ends_job=not keep), blocking=blocking)
+        if not keep:
+            await context.flush(blocking=blocking)
+            stored = stored_result(self.id, words["result"], lambda result: json_text(result, "result"))
+            if isinstance(stored, Unstored):
+                words.update(result=MISSING, result_error=stored.reason)
+        limits = () if keep else self._limit_reports()
         try:
             committed = await self._calls().commit(self.id, fence=self.fence, limits=limits, **words)
         except (StaleFenceError, WrongStateError, NotFoundError) as error:
-            raise self._lease_state.report_loss() from error
+            raise self._taken_away() from error
         if words.get("checkpoint", MISSING) is not MISSING:
             self._lease_state.can_resume = True
         if committed.state != "active":
-            if words["keep"]:
-                raise self._lease_state.report_loss("per-job budget exceeded")
+            if keep:
+                raise self._taken_away(by_budget=True)
             self._lease_state.acknowledged = True
         return committed
 
     async def _progress(self, value: Mapping[str, Any]) -> None:
-        if not self._context.is_replaying:
-            await self._context.flush(blocking=isinstance(self, SyncJob))
+        if self._context.is_replaying:
+            return
+        await self._context.flush(blocking=isinstance(self, SyncJob))
+        try:
             await self._beat(Heartbeat(fence=self.fence, lease=self.lease, progress=value))
+        except JobCancelledError:
+            raise
+        except (TypeError, ValueError, CorvoError) as error:
+            log.warning("The progress of job %s was dropped: %s", self.id, error)
 
     async def _beat(self, heartbeat: Heartbeat) -> bool:
         lease = (await self._calls().heartbeat({self.id: heartbeat}))[self.id]
-        if not lease.ok:
-            raise self._lease_state.report_loss("per-job budget exceeded" if lease.over_budget else "")
+        if lease.stop == "time_limit":  # The handler can still finish its work.
+            self._lease_state.stop(lease.stop)
+        elif not lease.ok:
+            raise self._taken_away(by_budget=lease.over_budget, is_lost=not lease.stop)
         self._lease_state.lease_expires_at = lease.expires_at or self._lease_state.lease_expires_at
         return lease.over_budget
 
@@ -227,7 +200,10 @@ class SyncJob(_Held[In, State], SyncSteps):
         run(self._commit(checkpoint=value, keep=True))
 
     def progress(self, value: Mapping[str, Any]) -> None:
-        """Publishes the job's progress, such as `{"percent": 40}`, to the dashboard and to event subscribers."""
+        """Publishes the job's progress, such as `{"percent": 40}`, to the dashboard and to event subscribers.
+
+        A value that cannot be stored is dropped with a warning.
+        """
         run(self._progress(value))
 
     def usage(self, usage: Usage) -> bool:
@@ -269,7 +245,10 @@ class Job(_Held[In, State], Steps):
         await self._commit(checkpoint=value, keep=True)
 
     async def progress(self, value: Mapping[str, Any]) -> None:
-        """Publishes the job's progress, such as `{"percent": 40}`, to the dashboard and to event subscribers."""
+        """Publishes the job's progress, such as `{"percent": 40}`, to the dashboard and to event subscribers.
+
+        A value that cannot be stored is dropped with a warning.
+        """
         await self._progress(value)
 
     async def usage(self, usage: Usage) -> bool:

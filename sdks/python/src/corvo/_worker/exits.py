@@ -1,7 +1,6 @@
 """`sys.exit` in a task of a handler, as `gather` and `wait_for` make them, ends only the attempt.
 
 asyncio lets a `SystemExit` of any task end the event loop, with all other jobs. Only a task factory can come between.
-The same factory lets durable steps follow a handler's tasks.
 """
 
 from __future__ import annotations
@@ -11,8 +10,6 @@ from collections.abc import Awaitable
 from contextvars import ContextVar
 from typing import Any
 
-from ..steps.branches import Branch, current_branches
-
 _in_attempt = ContextVar("corvo_in_attempt", default=False)
 
 
@@ -21,13 +18,11 @@ class TaskExit(BaseException):
 
 
 def contain_exits(loop: asyncio.AbstractEventLoop) -> None:
-    """Tasks that the current task makes from now on, and theirs, raise `TaskExit` instead."""
-    install_factory(loop)
+    """Tasks that the current task makes from now on, and theirs, raise `TaskExit` instead.
+
+    The loop keeps the factory, as several workers can share it. It changes nothing for tasks outside of handlers.
+    """
     _in_attempt.set(True)
-
-
-def install_factory(loop: asyncio.AbstractEventLoop) -> None:
-    """The loop keeps the factory, as several workers can share it. It changes nothing for tasks outside of handlers."""
     former = loop.get_task_factory()
     if not isinstance(former, _Factory):
         loop.set_task_factory(_Factory(former))
@@ -38,16 +33,10 @@ class _Factory:
         self._make = former or (lambda loop, work, **options: asyncio.Task(work, loop=loop, **options))
 
     def __call__(self, loop: asyncio.AbstractEventLoop, work: Any, /, **options: Any) -> Any:
-        context = options.get("context")
-        branches = current_branches.get() if context is None else context.get(current_branches)
-        if not ((branches or _in_attempt.get()) and asyncio.iscoroutine(work)):
+        if not (_in_attempt.get() and asyncio.iscoroutine(work)):
             return self._make(loop, work, **options)
-        task = self._make(loop, _contained(Branch(branches, work) if branches else work), **options)
+        task = self._make(loop, _contained(work), **options)
         task.add_done_callback(lambda _: work.close())  # cancelled before its start, it would be "never awaited"
-        if branches:
-            branches.has_tasks = True
-            branches.joins.add(task, asyncio.current_task(loop))
-            task.add_done_callback(branches.on_task_end)
         return task
 
 

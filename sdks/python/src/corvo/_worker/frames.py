@@ -193,6 +193,7 @@ class FrameLoop:
             self._fetch = exchange
             self._queues.fill(frame)
             fill(frame, hostname=options.hostname, lease_duration=options.lease)
+            fill(frame, stop_grace_ms=round(options.stuck_grace * 1000))
             fill(frame, fetch_count=min(count, 10_000), free_slots=free_slots)
         self._exchanges.add(exchange)
         self._threads.submit(partial(self._deliver, exchange, frame), partial(self._delivered, exchange))

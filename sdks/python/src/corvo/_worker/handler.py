@@ -12,7 +12,7 @@ from .._core.conversions import Duration, seconds, whole
 from .._core.payload import Codec
 from .._jobs.cron import Cron
 from .._jobs.flow import Collect
-from .._jobs.job import JobDefinition, OnError, is_union, soft_limit, without_outcomes
+from .._jobs.job import JobDefinition, OnError, is_union, result_codec, soft_limit, without_outcomes
 from .._jobs.job_options import JobOptions
 from .._jobs.outcome import Outcome
 from .._jobs.pattern import Pattern
@@ -98,7 +98,7 @@ def job(
     """Turns a function into a job definition that you can enqueue and pass to a `Worker`.
 
     An `async def` handler runs on the worker's event loop, and a `def` handler runs in a thread. Its return value
-    becomes the job's result, and an exception fails the attempt. It can also return or raise an `Outcome`. The type
+    becomes the job's result, and an exception fails the attempt. It can also raise an `Outcome`. The type
     hints in its signature are used to validate the payload and the result.
 
     Args:
@@ -107,8 +107,8 @@ def job(
             worker. If several patterns match, the longest applies.
         collect: Collects the payloads into lists, so that `enqueue` takes one item and the handler gets a list.
         on_error: Turns the handler's exceptions into outcomes. If it returns None, the worker's `on_error` is asked.
-        handler_timeout: The time limit for one attempt. After it, the handler is cancelled with the reason `TIMEOUT`
-            and the attempt fails. Default: no limit.
+        handler_timeout: The time limit for one attempt. After it, the handler is cancelled with the reason `TIMEOUT`.
+            A result that it still returns completes the job. Default: no limit.
         weight: The queue's share of a worker that has several busy queues, from 1 to 1,000. A queue with weight 3 gets
             three times as many starts as a queue with the default weight of 1. It does not work with `order="strict"`.
         process: True runs the handler in the worker's process pool. Use it for code that is CPU-bound, leaks memory or
@@ -137,9 +137,10 @@ def job(
             made = JobDefinition(queue.queue, Any, Any, {**queue.options, **options}, collect or queue.collect)
             made.payload, made.result = _codec_for_handler(queue.payload, payload), queue.result
             if queue.result.declared is Any:
-                made.result = Codec(result, "result")
+                made.result = result_codec(result)
         made.handler, made.takes = handler, takes
         made.is_async = inspect.iscoroutinefunction(handler)
+        made.awaits = made.is_async or inspect.iscoroutinefunction(inspect.unwrap(handler))
         made.on_error, made.process = on_error, process
         made.schedules = (schedule,) if isinstance(schedule, Cron) else tuple(schedule)
         if handler_timeout is not None:

@@ -18,10 +18,10 @@ from corvo.v1 import worker_pb2 as pb
 from .._client.work_calls import HEARTBEATS_PER_CALL, Heartbeat, WorkCalls
 from .._core.errors import CorvoError
 from .._core.threads import post, run
+from .._jobs.lease import LeaseState
 from .._transport.connection import SDK_NAME, SDK_VERSION, Connection
 from .._transport.servers import Servers
 from .._transport.wire import Cancellable
-from .delivery import LeaseState
 from .lease_watch import LeaseWatch
 from .worker_options import WorkerEvent, WorkerOptions
 
@@ -116,7 +116,7 @@ class Heartbeats:
     def _beat(self, interval: float) -> None:
         """Renews all leases in calls of 1,000 jobs, so that one call does not delay others on a busy server."""
         leases = self._held.copy().items()
-        held = [(job_id, fence, state) for job_id, (fence, state) in leases if state.is_ours or state.is_cleaning_up]
+        held = [(job_id, fence, state) for job_id, (fence, state) in leases if state.is_ours]
         if not self.alive:
             held = []
         for at in range(0, max(1, len(held)), HEARTBEATS_PER_CALL):
@@ -133,11 +133,11 @@ class Heartbeats:
             for job_id, _, lease_state in some:
                 lease = beaten.jobs.get(job_id)
                 if lease is not None and not lease.ok:
-                    lease_state.lose()
-                elif lease is not None and lease.expires_at:
+                    lease_state.stop(lease.stop, is_lost=not lease.stop)
+                if lease is not None and lease.expires_at:
                     lease_state.lease_expires_at = lease.expires_at
-                if cursor := beaten.cursors.get(job_id):
-                    lease_state.on_cursor(cursor)
+                if (cursor := beaten.cursors.get(job_id)) and (on_cursor := lease_state.on_cursor):
+                    on_cursor(cursor)
 
     def _facts(self, *, leaving: bool = False) -> pb.WorkerFacts | None:
         """Returns the worker's details. A very long list of queues is left out, so that it cannot fail a heartbeat."""

@@ -1,8 +1,7 @@
-"""Lets a worker learn at once that the server has taken a job away from it, for example because the job was cancelled.
+"""Lets a worker learn at once that the server asks a handler to stop, or that a job's steps have changed.
 
-The job's limits and sequence are already free then, so its handler should not run until the next heartbeat. While a job
-runs for longer than a moment, a thread keeps a long poll open. The response only says that something has changed, and
-an early heartbeat then finds out which jobs to stop.
+While a job runs for longer than a moment, a thread keeps a long poll open. The response only says that something has
+changed, and an early heartbeat then finds out for which jobs.
 """
 
 from __future__ import annotations

@@ -6,17 +6,13 @@ import asyncio
 from functools import partial
 from typing import Any
 
-from corvo.v1.step_pb2 import STEP_ACTION_LEASE_LOST, StepUpdate, Suspension
-
 from .._client.client import Client
-from .._core.errors import CorvoError, JobCancelledError, is_lease_lost
+from .._core.errors import CorvoError, is_lease_lost
 from .._core.payload import MISSING
 from .._core.retry import Backoff
 from .._jobs.failures import described
-from .._jobs.flow import encode_reports
-from .._jobs.outcome import Cancel, Discard, Failed, Outcome, Release, Retry, Snooze, Suspend
+from .._jobs.outcome import Cancel, Discard, Failed, Final, Outcome, Parked, Release, Retry, Snooze, Suspend
 from .._jobs.requests import new_request_id
-from ..steps.host import Rejection
 from .delivery import Job
 from .worker_options import WorkerEvent
 
@@ -29,12 +25,14 @@ class Unstarted(Release):
 
 
 async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> WorkerEvent:
-    """Fails, releases or suspends a job, and keeps retrying during an outage until the worker stops."""
+    """Fails or releases a job, and keeps retrying during an outage until the worker stops."""
     await job._context.flush()
     if isinstance(outcome, Suspend):
-        return await _suspend(job, outcome)
+        return WorkerEvent("suspended", job=job, detail=str(outcome))
     error = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
     cause = error if isinstance(error, BaseException) else outcome.__cause__ or outcome
+    if isinstance(outcome, Parked) and outcome.is_reported:
+        return WorkerEvent("failed", job=job, error=cause, detail="parked")
     request_id = new_request_id()  # the same for each try, so that it counts once
     while True:
         try:
@@ -43,27 +41,11 @@ async def report(client: Client, job: Job[Any, Any], outcome: Outcome) -> Worker
         except CorvoError as refused:
             if refused.code == "invalid_argument" and getattr(outcome, "checkpoint", MISSING) is not MISSING:
                 return await report(client, job, Failed(refused))
-            if is_lease_lost(refused) and isinstance(cause, JobCancelledError):  # The handler has noticed it first.
-                return WorkerEvent("lease_lost", job=job, error=cause)
+            if is_lease_lost(refused) and job._lease_state.cancelled:  # The report has still ended the lease.
+                return WorkerEvent("lease_lost", job=job, error=job._lease_state.error())
             if refused.reason == "CANCELLED" or not (refused.retryable or refused.outcome_unknown):
                 return WorkerEvent("report_refused", job=job, error=refused)
         await asyncio.sleep(Backoff().wait(30))
-
-
-async def _suspend(job: Job[Any, Any], outcome: Suspend) -> WorkerEvent:
-    if not outcome.steps:
-        return WorkerEvent("suspended", job=job, detail=str(outcome))
-    until = Suspension(steps=outcome.steps, count=outcome.count, limits=encode_reports(job._limit_reports()))
-    update = StepUpdate(job_id=job.id, fence=job.fence, cursor=outcome.cursor, suspend=until, late_ms=outcome.late_ms)
-    try:
-        await job._context.host.update(update)
-    except Rejection as rejection:
-        if rejection.action != STEP_ACTION_LEASE_LOST:  # A suspension that was resent finds that its lease is gone.
-            raise rejection.error from None
-    outcome.is_reported = True
-    if outcome.late_ms and not update.late_ms:
-        job._context.host.report_late(job._message, outcome.late_ms)
-    return WorkerEvent("suspended", job=job, detail=str(outcome))
 
 
 async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_id: str) -> str | None:
@@ -78,7 +60,6 @@ async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_
             delay=delay,
             reason=reason,
             unstarted=isinstance(outcome, Unstarted),
-            between_steps=job._context.is_between_steps,
             limits=limits,
             request_id=request_id,
         )
@@ -88,12 +69,15 @@ async def _report(client: Client, job: Job[Any, Any], outcome: Outcome, request_
         await client.release(job.id, fence=job.fence, cancel=True, reason=reason, limits=limits, request_id=request_id)
         return None
     text, backtrace = described(outcome)
+    why: Any = outcome._why if isinstance(outcome, Discard) else None
     fail = partial(
         client.fail,
         job.id,
         fence=job.fence,
         retry_after=outcome.after if isinstance(outcome, Retry) else None,
-        final=isinstance(outcome, Discard),
+        final=isinstance(outcome, (Discard, Final)),
+        reason=why,
+        failed_steps=outcome._failed_steps if why else (),
         limits=limits,
     )
     try:

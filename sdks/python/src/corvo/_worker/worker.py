@@ -79,8 +79,8 @@ class Worker:
                 `strict`, a queue is served only when all queues before it in `jobs` are empty.
             shutdown_timeout: How long running jobs may take to finish during a shutdown. After that, their handlers are
                 cancelled and the jobs are released. The default fits into Kubernetes' grace period of 30 seconds.
-            stuck_grace: How long a cancelled handler may keep running before the worker reuses its slot and logs it.
-                `/livez` fails when as many handlers are stuck as the worker has slots.
+            stuck_grace: How long a cancelled handler may keep running and keep its lease, before the worker
+                gives it up and reuses its slot, up to a day. `/livez` fails when all slots have stuck handlers.
             shutdown_signals: Whether `run` drains the worker at SIGTERM and SIGINT. The process then reacts to the
                 signal as it would without the worker, unless it ends by itself. A second signal, at least 1 s later,
                 ends the process at once. This works only in the main thread.
@@ -147,7 +147,8 @@ class Worker:
     def use(self, middleware: Middleware) -> Self:
         """Adds middleware that wraps every handler. The middleware that you add first is the outermost.
 
-        Write it as `async def timed(job, call_next)`, and return the result of `await call_next()`.
+        Write it as `async def timed(job, call_next)`, and `await call_next()`. The handler's result, outcome or error
+        applies whatever the middleware returns. To choose another outcome, raise it.
         """
         self._middleware.append(middleware)
         return self

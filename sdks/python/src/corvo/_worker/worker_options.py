@@ -14,7 +14,6 @@ from typing import Any, Literal
 
 from .._core.conversions import Duration, one_of, seconds, short, whole
 from .._jobs.fetched_job import FetchedJob
-from .._jobs.outcome import RolledBack
 
 log = logging.getLogger("corvo")
 IN_POOL = "it runs in the process pool"
@@ -31,7 +30,9 @@ class WorkerEvent:
         failed: The server has recorded a failed attempt. `detail` is the job's new state, such as `dead`.
         released: The job was released, snoozed or cancelled by this worker.
         suspended: The job has left this worker to wait for a step.
-        lease_lost: The job was cancelled, its lease expired or its time limit passed, so its handler was cancelled.
+        asked_to_stop: A time limit has passed, or the job was cancelled, held, retried or deleted. Its handler is
+            cancelled, and the worker keeps the lease until the handler has ended.
+        lease_lost: The server has ended the lease, so the handler is cancelled and its outcome is not reported.
         ack_refused: The server rejected the result, because this worker no longer holds the lease.
         report_refused: A failure or a release could not be reported.
         given_up: The job was still running after the shutdown timeout.
@@ -55,6 +56,7 @@ class WorkerEvent:
         "failed",
         "released",
         "suspended",
+        "asked_to_stop",
         "lease_lost",
         "ack_refused",
         "report_refused",
@@ -78,6 +80,7 @@ _EVENT_TEXTS = {
     "failed": "{job} failed and is now {detail}",
     "released": "{job} was released",
     "suspended": "{job} was suspended",
+    "asked_to_stop": "{job} was asked to stop",
     "lease_lost": "{job} was interrupted",
     "ack_refused": "The server rejected the result of {job}, because this worker no longer holds its lease",
     "report_refused": "Could not report the outcome of {job} to the server",
@@ -91,7 +94,7 @@ _EVENT_TEXTS = {
 
 def log_event(event: WorkerEvent) -> None:
     """The default `on_event`. It logs problems as warnings to the logger `corvo`, and other events at level DEBUG."""
-    level = logging.DEBUG if event.type in _QUIET or isinstance(event.error, RolledBack) else logging.WARNING
+    level = logging.DEBUG if event.type in _QUIET else logging.WARNING
     if log.isEnabledFor(level):
         text = _EVENT_TEXTS[event.type].format(job=event.job, detail=event.detail, order=event.order or "resume")
         details = (None if event.type in ("connection_lost", "failed") else event.detail, event.error)
@@ -148,7 +151,7 @@ def worker_options(
         wait=seconds("wait", wait, 0.001, 60),
         order=one_of("order", order, ("fair", "strict")),
         shutdown_timeout=seconds("shutdown_timeout", shutdown_timeout),
-        stuck_grace=seconds("stuck_grace", stuck_grace),
+        stuck_grace=seconds("stuck_grace", stuck_grace, 0, 86_400),
         worker_id=short("worker_id", _worker_id() if worker_id is None else worker_id),
         hostname=short("hostname", socket.gethostname() if hostname is None else hostname),
         on_event=on_event,

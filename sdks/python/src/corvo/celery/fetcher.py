@@ -23,6 +23,8 @@ _QUEUES_MAX = 100
 """The server's limit for one fetch."""
 _PREFETCH_PAUSE_S = 60.0
 """After a job with limits or a group, nothing is prefetched for this long, so that such jobs get their share."""
+_STOP_GRACE_S = 86_400
+"""Celery lets most tasks run to their end, so a cancelled job keeps its limits for as long as the server allows."""
 _REGISTER_S = 20.0
 _SWEEP_S = 300.0
 
@@ -118,6 +120,7 @@ class Fetcher:
             worker_id=worker.worker_id if worker else self._listener_id if self.listening else "",
             hostname=worker.hostname if worker else "",
             free_slots=free_slots,
+            stop_grace=_STOP_GRACE_S,
         )
         deliveries = [self.leases.add(job, self._ended) for job in jobs]
         self.unfinished.update(deliveries)

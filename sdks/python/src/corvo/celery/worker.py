@@ -127,7 +127,7 @@ class Request(CeleryRequest):
         elif result == _LEASE_LOST:
             state.task_ready(self)
             log.info("Skipped the task %s, because its job was cancelled or its lease had expired.", self.humaninfo())
-            self.delivery.leases.end(self.delivery, lambda **_: None)
+            self.delivery.release(unstarted=True)  # A cancelled job keeps its limits until its worker reports.
         elif isinstance(result, ExceptionInfo):
             self.on_failure(result)
         else:

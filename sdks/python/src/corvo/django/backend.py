@@ -136,6 +136,9 @@ class Backend(BaseTaskBackend):
         update(result, status=_STATUSES.get(job.state, Status.READY), _return_value=job.result)
         if _STATUSES.get(job.state) in (Status.SUCCESSFUL, Status.FAILED):
             update(result, finished_at=_local(job.completed_at or job.cancelled_at or job.failed_at))
+        if job.result_error:
+            text = f"the task has succeeded, but its result could not be stored: {job.result_error}"
+            result.errors.append(base.TaskError(exception_class_path=_OTHER_FAILURE, traceback=text))
         if result.status == Status.FAILED and not result.errors:
             result.errors.append(base.TaskError(exception_class_path=_OTHER_FAILURE, traceback=f"job is {job.state}"))
         return result

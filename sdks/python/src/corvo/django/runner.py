@@ -21,16 +21,15 @@ from corvo import (
     JobCancelledError,
     JobDefinition,
     Outcome,
-    Release,
     Retry,
-    Snooze,
     SyncJob,
     job,
 )
 
 from .._core.conversions import Duration
+from .._jobs.failures import outcome_in
 from .._jobs.job import OnError
-from .._jobs.outcome import Failed, Suspend, text_of
+from .._jobs.outcome import Failed, Final, text_of
 from . import framework
 from .backend import Backend, InvalidTask, Status, _find_task, add_history, base, signals, update
 from .cleanup import _close_all
@@ -86,12 +85,14 @@ class TaskRunner:
         context = [base.TaskContext(task_result=result)] if task.takes_context else []
         signals.task_started.send_robust(sender, task_result=result)
         try:
-            value = base.normalize_json(task.call(*context, *result.args, **result.kwargs))
+            value = task.call(*context, *result.args, **result.kwargs)
         except BaseException as error:  # noqa: BLE001 - even `sys.exit` fails only this task
             outcome = self._outcome_of(error, delivery)
             _record(result, outcome, is_last_attempt=not delivery.attempts_left)
             signals.task_finished.send_robust(sender, task_result=result)  # here, receivers can use `sys.exc_info`
-            return outcome
+            raise outcome from outcome.__cause__
+        with suppress(TypeError, ValueError):  # The task has done its work, so its job completes anyway.
+            value = base.normalize_json(value)
         update(result, status=Status.SUCCESSFUL, finished_at=timezone.now(), _return_value=value)
         signals.task_finished.send_robust(sender, task_result=result)
         return value
@@ -107,21 +108,21 @@ class TaskRunner:
 
     def _outcome_of(self, error: BaseException, delivery: SyncJob[Any, Any]) -> Outcome:
         """A task can raise an outcome such as `Retry`, `Snooze` or `RateLimited`. Any other exception is a failure."""
-        outcome = error = delivery._context.verdict or error  # What the task's steps have decided takes precedence.
-        if isinstance(error, Exception) and not isinstance(error, (Outcome, JobCancelledError)):
-            outcome = delivery._context.outcome_of(error, [self._on_error])
-        if delivery._context.is_shutting_down and (isinstance(outcome, Failed) or not isinstance(outcome, Outcome)):
-            outcome = error = delivery._shutdown_outcome()
-        if isinstance(outcome, (Snooze, Release, Cancel, Suspend)):
-            return outcome
-        if isinstance(outcome, Failed) and isinstance(outcome.error, BaseException):
-            error = outcome.error  # it differs if `on_error` itself has failed
-        # These two carry both a text for the server and the exception, and `Retry()` uses the job's back-off.
-        failure = (
-            Discard() if isinstance(outcome, Discard) else Retry(outcome.after if isinstance(outcome, Retry) else None)
-        )
-        failure.reason, failure.__cause__ = _with_class(error), error
-        return failure
+        context = delivery._context
+        if context.verdict:  # What the task's steps have decided takes precedence.
+            return context.verdict
+        outcome = outcome_in(error) or Failed(error)
+        if type(outcome) is Failed and isinstance(error, Exception) and not isinstance(error, JobCancelledError):
+            outcome = context.outcome_of(error, [self._on_error])
+        if type(outcome) is Failed and context.is_shutting_down:
+            return delivery._shutdown_outcome()
+        if isinstance(outcome, Failed):  # `Retry` carries both a text for the server and the exception.
+            error = outcome.error if isinstance(outcome.error, BaseException) else error  # `on_error` can fail too.
+            outcome = Retry()
+            outcome.__cause__ = error
+        if isinstance(outcome, (Retry, Discard)):
+            outcome.reason = _with_class(error)
+        return outcome
 
 
 def _load(
@@ -136,10 +137,11 @@ def _load(
 
 def _record(result: Any, outcome: Outcome, *, is_last_attempt: bool) -> None:
     """Shows in the `TaskResult` what the server will make of an attempt that did not succeed."""
-    if isinstance(outcome, (Retry, Discard)) and (error := outcome.__cause__):
+    if isinstance(outcome, (Retry, Discard, Failed)):
+        error = outcome.__cause__ or outcome
         text = "".join(traceback.format_exception(error))
         result.errors.append(base.TaskError(exception_class_path=_class_path(error), traceback=text))
-    if isinstance(outcome, (Discard, Cancel)) or (isinstance(outcome, Retry) and is_last_attempt):
+    if isinstance(outcome, (Discard, Cancel, Final)) or (isinstance(outcome, Retry) and is_last_attempt):
         update(result, status=Status.FAILED, finished_at=timezone.now())
     else:
         update(result, status=Status.READY)

@@ -25,26 +25,27 @@ from corvo.v1.worker_pb2 import FetchBatchJob
 
 from .._core.errors import CorvoError, Interrupted, JobCancelledError
 from .._core.payload import MISSING, optional_json, parsed
-from .._core.threads import post, run, running_loop
+from .._core.threads import run, running_loop
 from .._jobs.failures import described
 from .._jobs.job import JobDefinition
-from .._jobs.outcome import Continue, Discard, Done, Failed, Hold, Outcome
+from .._jobs.lease import LeaseState
+from .._jobs.outcome import Continue, Done, Failed, Final, Hold, Outcome
+from .._jobs.results import Unstored, stored_result
 from .._transport.connection import Connection, ServerCheck
 from .._transport.http1 import Metadata
 from .._transport.wire import Wire
-from .._worker.attempt import Next, attempt, call_handler
-from .._worker.delivery import Job, LeaseState
+from .._worker.attempt import attempt, call_handler
+from .._worker.delivery import Job
 from .._worker.exits import contain_exits
 from .._worker.signals import accept_signals, handling
 from .._worker.supervisor import resident_bytes
 from .._worker.worker_options import log
 from ..steps.context import StepContext
-from ..steps.host import StepHost
-from ..steps.records import RecordCache
+from ..steps.host import RecordCache, StepHost
 from .groups import kill_own_group, lead_group
 from .interrupts import Interrupts
 from .logs import copy_loggers
-from .messages import STOPPING, Assignment, Finished, Pipes, Ready, Request, Sender, Setup, SetupError
+from .messages import STOPPING, Assignment, Cursor, Finished, Pipes, Ready, Request, Sender, Setup, SetupError
 
 Response = TypeVar("Response", bound=Message)
 
@@ -102,7 +103,6 @@ class _Child:
         self._runner = asyncio.Runner()
         self._interrupts = Interrupts()
         self._context: StepContext | None = None
-        self._task: asyncio.Task[Any] | None = None
         self._raised: Exception | None = None
 
     def serve(self) -> None:
@@ -145,7 +145,10 @@ class _Child:
     def _read_notices(self) -> None:
         with suppress(EOFError, OSError):
             while notice := self._pipes.notices.recv():
-                if notice == STOPPING:
+                if isinstance(notice, Cursor):
+                    if on_cursor := self._lease.on_cursor:
+                        on_cursor(notice.text)
+                elif notice == STOPPING:
                     self._lease.is_stopping = True
                 elif notice == "SHUTDOWN":  # The handler chooses the moment for its last checkpoint.
                     self._mark_cancelled(notice)
@@ -155,10 +158,8 @@ class _Child:
 
     def _mark_cancelled(self, reason: str) -> None:
         self._lease.cancelled = reason
-        if task := self._task:
-            post(task.get_loop(), task.cancel, reason)
-        if (context := self._context) and context.execution:
-            post(context.execution.loop, context.execution.cancel, reason)
+        if context := self._context:
+            context.cancel(reason)
 
     def _run(self, assignment: Assignment) -> None:
         definition = copy.copy(_definition(assignment.loader))
@@ -173,34 +174,33 @@ class _Child:
             definition.handler = partial(self._interrupts.call, definition.handler)
             outcome = variables.run(run, work)
         self._finish(definition, wire, outcome)
-        self._context = self._task = self._raised = None
+        self._context = self._raised = None
 
     async def _attempt(self, definition: JobDefinition[Any, Any], assignment: Assignment, wire: _Forwarding) -> Outcome:
         def give_up() -> None:
             if context.verdict and not context.is_closed:
+                context.close()
                 self._finish(definition, wire, context.verdict, is_stuck=True)
 
         if loop := running_loop():
-            self._task = asyncio.current_task()
             contain_exits(loop)
         connection = Connection(wire, tries=1, server_check=self._server_check)
-        host = StepHost(connection, loop, self._cache, stuck_grace=self._setup.stuck_grace, is_in_process=True)
-        host.on_interrupt = lambda _, grace: host.loop.call_later(grace, give_up)
+        host = StepHost(connection, loop, self._cache, stuck_grace=self._setup.stuck_grace)
         self._context = context = StepContext(host, FetchBatchJob.FromString(assignment.job), self._lease)
+        context.give_up = lambda grace: host.loop.call_later(grace, give_up)
         context.worker_span = assignment.traceparent
         job: Job[Any, Any] = Job(context, self._lease, definition.payload.decode, host.connection, self._state)
-        execute = partial(call_handler, around=self._around)
         with closing(host):
             try:
-                return await attempt(definition, job, execute, [self._note_exception], self._on_error)
-            except (asyncio.CancelledError, KeyboardInterrupt) as error:
+                return await attempt(definition, job, self._execute, (), self._on_error)
+            except KeyboardInterrupt as error:
                 return Failed(error)
 
-    async def _note_exception(self, job: Job[Any, Any], call_next: Next) -> Any:
+    async def _execute(self, definition: JobDefinition[Any, Any], job: Job[Any, Any]) -> Any:
         try:
             job.raise_if_cancelled()  # A notice can overtake its job.
-            return await call_next()
-        except Interrupted as interrupted:
+            return await call_handler(definition, job, self._around)
+        except (Interrupted, asyncio.CancelledError) as interrupted:
             if not self._lease.cancelled:
                 raise
             self._raised = JobCancelledError(self._lease.cancelled)  # Middleware sees the same as for a thread.
@@ -213,35 +213,36 @@ class _Child:
         self, definition: JobDefinition[Any, Any], wire: _Forwarding, outcome: Outcome, *, is_stuck: bool = False
     ) -> None:
         wire.end()
-        finished = _sendable(definition, outcome, self._raised)
-        execution = self._context and self._context.execution
-        finished.is_between_steps = bool(execution and execution.is_between_steps)
+        assert self._context
+        finished = _sendable(self._context.job.job_id, definition, outcome, self._raised)
+        finished.is_verdict = outcome is self._context.verdict
         finished.can_resume, finished.was_signalled = self._lease.can_resume, self._lease.was_signalled
-        finished.is_cut_off = isinstance(outcome, Failed) and bool(self._context and self._context.is_cut_off)
+        finished.is_cut_off = isinstance(outcome, Failed) and self._context.is_cut_off
         finished.charges, finished.is_stuck = self._lease.charges, is_stuck
         finished.resident_bytes = resident_bytes() if self._setup.measures_memory else 0
         self._send(finished)
 
 
-def _sendable(definition: JobDefinition[Any, Any], outcome: Outcome, raised: Exception | None) -> Finished:
+def _sendable(job_id: str, definition: JobDefinition[Any, Any], outcome: Outcome, raised: Exception | None) -> Finished:
     """Describes an outcome in a form that the worker can unpickle."""
     cause = outcome.error if isinstance(outcome, Failed) else outcome.__cause__
     error = None
     if isinstance(cause, BaseException):
         (text, backtrace), error = described(outcome), _pickled(cause)
-        outcome = Failed(text) if isinstance(outcome, Failed) else copy.copy(outcome)
+        outcome = copy.copy(outcome)
+        if isinstance(outcome, Failed):
+            outcome.error = text
         vars(outcome).update(reason=text, backtrace=backtrace)
     if not _pickled(outcome):
         try:  # JSON can hold some values that pickle cannot, such as a `defaultdict` with a lambda.
             if isinstance(outcome, (Done, Continue, Hold)) and outcome.result is not MISSING:
-                outcome.result = definition.result.decode(definition.result.encode(outcome.result))
+                stored = stored_result(job_id, outcome.result, definition.result.encode)
+                outcome.result = stored if isinstance(stored, Unstored) else definition.result.decode(stored)
             if checkpoint := optional_json(getattr(outcome, "checkpoint", MISSING), "checkpoint"):
                 vars(outcome).update(checkpoint=parsed(checkpoint))
             pickle.loads(pickle.dumps(outcome))
         except Exception as problem:  # noqa: BLE001 - another attempt would repeat the work, and fail in the same way
-            discard = Discard()
-            discard.__cause__ = problem
-            return _sendable(definition, discard, None)
+            return _sendable(job_id, definition, Final(problem), None)
     return Finished(outcome, error, was_raised=raised is not None and cause is raised)
 
 

@@ -12,7 +12,13 @@ from google.protobuf.message import Message
 from .._jobs.outcome import Outcome
 
 STOPPING = "STOPPING"
-"""Tells a process that its worker has begun to shut down. Every other notice is the reason for a cancellation."""
+"""Tells a process that its worker has begun to shut down. Every other text is the reason for a cancellation."""
+
+
+class Cursor(NamedTuple):
+    """The cursor of the job's steps from a heartbeat. For another job, it only costs a needless update."""
+
+    text: str
 
 
 class Pipes(NamedTuple):
@@ -20,8 +26,8 @@ class Pipes(NamedTuple):
 
     Attributes:
         data: Carries the messages below. The worker sends None when the process should exit.
-        notices: Carries the few words that must arrive while the handler runs. A process that gets a notice gets no
-            further job, so a late notice cannot hit the wrong one.
+        notices: Carries the few words that must arrive while the handler runs. A process that gets one other than
+            `Cursor` gets no further job, so a late notice cannot hit the wrong one.
         lifeline: Carries nothing. The process is killed when the worker's end closes.
     """
 
@@ -114,14 +120,15 @@ class Finished:
         outcome: The outcome, with a text in place of its exception.
         error: That exception, pickled, or empty if it cannot be pickled. It is None if there was no exception.
         was_raised: Whether middleware should see the exception, as it would for a handler in a thread.
-        is_stuck: The steps have decided the outcome, and the handler is still running.
+        is_verdict: The steps have decided the outcome.
+        is_stuck: The handler is still running after that.
     """
 
     outcome: Outcome
     error: bytes | None = None
     was_raised: bool = False
     is_stuck: bool = False
-    is_between_steps: bool = False
+    is_verdict: bool = False
     can_resume: bool = False
     was_signalled: bool = False
     is_cut_off: bool = False

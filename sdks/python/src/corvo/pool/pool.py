@@ -15,11 +15,12 @@ from collections.abc import Callable
 from contextlib import suppress
 from contextvars import Context, copy_context
 from dataclasses import dataclass
+from functools import partial
 from itertools import count
 from typing import Any
 
 from corvo.v1.output_pb2 import AppendOutputRequest, AppendOutputResponse, OutputChunkResult
-from corvo.v1.step_pb2 import WriteStepsRequest
+from corvo.v1.step_pb2 import WriteStepsRequest, WriteStepsResponse
 from corvo.v1.worker_pb2 import CommitResponse
 
 from .._core.errors import CorvoError, Interrupted
@@ -35,10 +36,12 @@ from .._worker.delivery import Job, SyncJob
 from .._worker.process import loader_of
 from .._worker.reports import Unstarted
 from .._worker.worker_options import log
+from ..steps.context import exception_for
+from ..steps.journal import ends_lease
 from .groups import reap_group
 from .launcher import Launcher, Process
 from .logs import describe_loggers
-from .messages import STOPPING, Assignment, Finished, Request, Setup
+from .messages import STOPPING, Assignment, Cursor, Finished, Request, Setup
 from .options import PoolOptions
 
 _KILLED_S = 2.0
@@ -205,6 +208,7 @@ class Member:
         self.is_spent = self.is_abandoned = self._is_retired = self._is_cancelled = False
         self._loop = asyncio.get_running_loop()
         self._run: _Run | None = None
+        self._cursor = ""
         self._failure: Finished | None = None
         self._kill_timer: asyncio.TimerHandle | None = None
 
@@ -218,13 +222,10 @@ class Member:
         if self._run:
             raise RuntimeError("middleware called a handler with process=True again while it was still running")
         if self._failure or self._is_retired:  # The process has ended while middleware was running.
-            return self._failure.outcome if self._failure else Unstarted()
-        if job._message.steps_cursor:  # The process replays the steps, so what middleware has logged so far is old.
-            output = job._context.start().output
-            output.drop_logs()
-            output.release_logs()
-        self.jobs += 1
-        job._context.was_between_steps = False  # It stays so if the process is killed.
+            raise self._failure.outcome if self._failure else Unstarted()
+        self.jobs, self._cursor = self.jobs + 1, ""
+        job._context.has_begun = True
+        job._lease_state.on_cursor = partial(post, self._loop, self._pass_cursor)
         self._run = _Run(job, future := self._loop.create_future())
         loader = pickle.dumps(loader_of(definition))
         assignment = Assignment(loader, job._message.SerializeToString(), active_traceparent())
@@ -235,14 +236,25 @@ class Member:
         limit = definition.soft_time_limit
         timer = self._loop.call_later(limit, self._reach_soft_limit) if limit else None
         try:
-            return _unpack(await future, job)
+            finished = await future
+            if self._is_cancelled:  # What the handler has left running could destroy a retry's work.
+                self.retire()
+                await self.ended.wait()
+            return _unpack(finished, job)
         finally:
+            job._lease_state.on_cursor = None
             if timer:
                 timer.cancel()
 
     def _send(self, message: object) -> None:
         with suppress(OSError):  # `watch` reports that the process has ended.
             self.process.send(message)
+
+    def _pass_cursor(self, cursor: str) -> None:
+        if self._run and cursor != self._cursor:
+            self._cursor = cursor
+            with suppress(OSError):
+                self.process.notify(Cursor(cursor))
 
     def _reach_soft_limit(self) -> None:
         if not self._is_cancelled:
@@ -332,18 +344,24 @@ class Member:
 def _forward(job: SyncJob[Any, Any], request: Request) -> Any:
     """Sends a handler's request from the worker, with the worker's credentials and retries."""
     if isinstance(request.message, AppendOutputRequest):  # Middleware writes output too, and a lease has one numbering.
-        job._context.start().output.append(request.message.chunks[0].entries)
+        job._context.output.append(request.message.chunks[0].entries)
         with suppress(Interrupted):
             run(job._context.flush(blocking=True))
         return AppendOutputResponse(results=[OutputChunkResult()])
+    lease = job._lease_state
+    update = request.message.updates[0] if isinstance(request.message, WriteStepsRequest) else None
+    lease.is_leaving = bool(update and ends_lease(update))
     try:
         answer = run(job.connection.call(request.message, request.response, timeout=request.timeout))
     except CorvoError as error:
+        lease.is_leaving = False
         return error
-    if isinstance(request.message, WriteStepsRequest) or getattr(request.message, "checkpoint_json", None):
-        job._lease_state.can_resume = True
+    if update and isinstance(answer, WriteStepsResponse):
+        lease.is_leaving = ends_lease(update, answer.results[0])
+    if update or getattr(request.message, "checkpoint_json", None):
+        lease.can_resume = True
     if isinstance(answer, CommitResponse) and answer.state != "active":
-        job._lease_state.acknowledged = True
+        lease.acknowledged = True
     return answer
 
 
@@ -354,15 +372,15 @@ def _unpack(finished: Finished, job: Job[Any, Any]) -> Any:
     job._lease_state.can_resume |= finished.can_resume
     job._lease_state.was_signalled = finished.was_signalled
     job._context.is_cut_off = finished.is_cut_off  # An error loses its causes on the way to this process.
-    job._context.was_between_steps = finished.is_between_steps
+    job._context.process_verdict = outcome if finished.is_verdict else None
     if finished.error is not None:
         outcome.__cause__ = error = _exception(finished.error, outcome)
-        if finished.was_raised:
+        if finished.was_raised or isinstance(outcome, Failed):
             job._context.process_failure = outcome
             raise error
     if type(outcome) is Done and not (outcome.usage or outcome.artifacts) and outcome.checkpoint is MISSING:
         return outcome.result
-    return outcome
+    raise exception_for(outcome) if finished.is_verdict else outcome
 
 
 def _exception(pickled: bytes, outcome: Outcome) -> BaseException:

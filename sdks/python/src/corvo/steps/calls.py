@@ -5,61 +5,60 @@ from __future__ import annotations
 import asyncio
 import inspect
 import sys
-import threading
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from contextlib import asynccontextmanager, suppress
+from copy import copy
 from datetime import datetime, timedelta
 from functools import partial, wraps
-from typing import Any, Generic, Unpack, cast, overload
+from itertools import count
+from typing import Any, Generic, NoReturn, Self, Unpack, cast, overload
 
 from typing_extensions import TypeVar
 
-from corvo.v1 import step_pb2 as pb
+from corvo.v1 import step_pb2 as pb, worker_pb2
 
 from .._core.calls import fill
-from .._core.conversions import Duration, items, millis, seconds, short, timestamp, whole
-from .._core.errors import Interrupted, JobCancelled, StepFailed
+from .._core.conversions import Duration, enum_word, items, millis, seconds, short, timestamp, whole
+from .._core.errors import Interrupted, StepFailed
 from .._core.payload import MISSING, Codec, parsed
-from .._core.threads import post
-from .._jobs.failures import apply_on_error, described
+from .._jobs.failures import error_of_group
 from .._jobs.job import JobDefinition, enqueue_request
 from .._jobs.job_options import JobOptions
-from .._jobs.outcome import Discard, Outcome, RolledBack
-from .branches import Caller
-from .closures import Closure
-from .context import StepContext
-from .execution import Execution, step_error
-from .records import failure_among, is_failure, is_withdrawn
-from .replay import fingerprint
-from .results import Approval, Winner, codec_for, return_type
-from .rollback import Rollback, Undo
-from .scheduler import Misfit
-from .step_run import StepRun, UndoRun
+from .._jobs.outcome import Outcome
+from . import problems
+from .callers import Caller
+from .context import StepContext, branch_job
+from .results import Approval, Undo, Winner, codec_for, fingerprint, return_type
+from .step_run import StepFunction, StepRun
+from .turns import Branch, Call, Group
 
 In = TypeVar("In")
 Default = TypeVar("Default")
 T = TypeVar("T", default=Any)
-StepFunction = Callable[[], T] | Callable[[StepRun], T]
-UndoFunction = Callable[[], object] | Callable[[UndoRun], object]
+Function = Callable[[], T] | Callable[[StepRun], T]
 _Method = TypeVar("_Method", bound=Callable[..., Any])
-_REFUSALS_MAX = 10_000
-"""After this many step calls in a stopped handler, each further call takes a second."""
 
 
-def _capturing_undo(method: _Method) -> _Method:
-    """Turns `undo` into a `Closure` at the call, because a coroutine in `gather` starts only after its loop's end."""
+def _must_be_awaited(method: _Method) -> _Method:
+    """Notes a call when its coroutine is created. Otherwise a forgotten `await` would silently skip a step."""
 
     @wraps(method)
-    def call(self: Steps, *arguments: Any, undo: Any = None, **options: Any) -> Any:
-        closure = None if undo is None else self._context.track_closures().capture(undo)
-        return method(self, *arguments, undo=closure, **options)
+    def create(self: Steps, name: str, *arguments: Any, **options: Any) -> Any:
+        branch = self._branch
+        branch.unawaited.append(full_name := branch.path + _escaped(str(name)))
+
+        async def call() -> Any:
+            branch.unawaited.remove(full_name)
+            return await method(self, name, *arguments, **options)
+
+        return call()
 
     # Mocks must still take it for a coroutine function.
     if sys.version_info >= (3, 12):
-        inspect.markcoroutinefunction(call)
+        inspect.markcoroutinefunction(create)
     else:
-        vars(call)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
-    return cast("_Method", call)
+        vars(create)["_is_coroutine"] = vars(asyncio.coroutines)["_is_coroutine"]
+    return cast("_Method", create)
 
 
 class Child(Generic[T]):
@@ -67,59 +66,64 @@ class Child(Generic[T]):
 
     Attributes:
         id: The child's job ID.
-        name: The name of the step that enqueued it.
+        name: The name that you passed to `start`.
     """
 
-    def __init__(self, steps: Steps, record: pb.StepRecord, codec: Codec[T]) -> None:
-        self.id, self.name = record.child_job_id, record.name
+    def __init__(self, steps: Steps, name: str, record: pb.StepRecord, codec: Codec[T]) -> None:
+        self.id, self.name, self._full_name = record.child_job_id, name, record.name
         self._steps, self._codec = steps, codec
 
     async def result(self) -> T:
-        """Waits for the child and returns its result. Raises `StepFailed` if it is dead, cancelled or deleted."""
-        execution = await self._steps._enter(self.name)
-        [record] = await self._steps._on_loop(execution.receive([self.name], self._steps._caller, "on_timeout"))
+        """Waits for the child and returns its result. Call it once, in the branch that started the child.
+
+        Raises:
+            StepFailed: The child is dead, cancelled or deleted.
+        """
+        record = await self._steps._wait(f"{self.name}:result", None, children=[self._full_name])
         return await self._steps._decode(record, self._codec)
 
 
 class Steps:
-    """Durable steps. Each step needs a name of 1 to 255 bytes that is unique within its job.
+    """Durable steps. Each call needs a name that is unique within its branch, and has up to 255 bytes with its groups.
 
-    Durations are seconds or a `timedelta`, up to 366 days. While a job waits, it is suspended and occupies no worker.
-    Its handler then starts again from the top, and finished steps return their stored results. Every method that starts
-    or waits for a step raises `JobCancelled` if the job has been asked to cancel.
+    Await each call before you make the next, and use `all` or `map` to make calls in parallel. Durations are seconds or
+    a `timedelta`, up to 366 days. While a job waits, it is suspended and occupies no worker. Its handler then starts
+    again from the top, and finished calls return their stored results. An invalid argument parks the job.
     """
 
     __slots__ = ()
     _context: StepContext
+    _own_branch: Branch | None
+    """None in the job that the handler itself is given."""
     _blocking = False
 
     @overload
     async def step(
         self,
         name: str,
-        function: StepFunction[Awaitable[T]],
+        function: Function[Awaitable[T]],
         *,
         returns: Any = ...,
         reserve_usd: float = 0,
         max_attempts: int | None = None,
         timeout: Duration | None = None,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
+        undo: Undo[Any] | None = None,
+        irreversible: bool = False,
     ) -> T: ...
     @overload
     async def step(
         self,
         name: str,
-        function: StepFunction[T],
+        function: Function[T],
         *,
         returns: Any = ...,
         reserve_usd: float = 0,
         max_attempts: int | None = None,
         timeout: Duration | None = None,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
+        undo: Undo[Any] | None = None,
+        irreversible: bool = False,
     ) -> T: ...
-    @_capturing_undo
+    @_must_be_awaited
     async def step(
         self,
         name: str,
@@ -129,62 +133,106 @@ class Steps:
         reserve_usd: float = 0,
         max_attempts: int | None = None,
         timeout: Duration | None = None,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
+        undo: Undo[Any] | None = None,
+        irreversible: bool = False,
     ) -> Any:
         """Runs a function and stores its result, or returns the stored result if the step has already finished.
 
-        If the function raises an exception while attempts are left, the attempt fails without your handler seeing the
-        exception. A crash before the result is stored also repeats the function, so make it idempotent.
+        If the function raises an exception while it has attempts left, it runs again after the job's backoff. A crash
+        before the result is stored also repeats it, so pass `step.key` to other services as an idempotency key.
 
         Args:
-            function: Takes a `StepRun` or no argument, and must not use other steps. It is called on the event loop,
+            function: Takes a `StepRun` or no argument, and must not make other calls. It runs in a task of its own,
                 and its result is awaited if necessary. The result passes through JSON, and can have up to 256 KiB.
             returns: The result's type. Default: the function's return annotation, or else plain JSON values and
-                times. A new result of another type counts as an error of the function, and is not stored.
+                times. A result that does not fit, or cannot be stored, parks the job.
             reserve_usd: Reserves this many US dollars in the job's budgets before the function runs. If the function
                 reports no usage, or tokens without a cost, the whole amount is charged, even if it fails.
             max_attempts: How often the function may run in total, from 1 to 1,000. Default: as often as the job.
             timeout: How long each attempt of the function may take. It then gets a `CancelledError`, and
                 `step.cancelled` is set. That counts as an error, unless it still returns a result within the worker's
                 `stuck_grace`. Default: no limit.
-            uncancellable: True lets the function start and finish although the job has been asked to cancel, unless
-                that is forced. Set it for steps that undo work, such as a refund.
-            undo: Reverses the step's action if the job fails for good or is cancelled, even if this step is the one
-                that has failed. It takes an `UndoRun` or no argument, and is called like `function`. Undos run after
-                the handler has ended and its children have stopped, one at a time and latest first. Each is recorded
-                as the step `NAME~undo`, and has this step's `timeout` and the job's attempts. If it reads a variable
-                that is assigned again, as in a loop, the attempt fails with `UNDO_VARIABLE_CHANGED`.
+            undo: The job that reverses the step if this job gives up or is cancelled, such as
+                `corvo.Undo(refund, order.id)`. It also runs if the step has failed, because it may have acted.
+            irreversible: True makes the step a point of no return. Once it has started, the job can neither be
+                cancelled nor roll back, unless the function raises `Discard`.
 
         Raises:
-            StepFailed: The function failed in its last attempt or raised `Discard`, its result cannot be stored, or a
-                budget rejected the step. You get it only after the functions of parallel steps have finished.
+            StepFailed: The function raised `Discard` (`discarded`), or failed in its last attempt (`exhausted`).
         """
-        execution = await self._enter(name)
-        with _naming(name):
+        async with self._checking(name):
             if not callable(function):
                 raise TypeError("pass a function instead of calling it, for example `lambda: charge(order)`")
             if not 0 <= reserve_usd <= 1_000_000:
                 raise ValueError(f"reserve_usd must be 0 to 1000000, not {reserve_usd}")
+            if not (undo is None or isinstance(undo, Undo)):
+                raise TypeError("undo must be a job, for example `corvo.Undo(refund, order.id)`")
+            start = self._start(
+                name,
+                pb.STEP_KIND_RUN,
+                max_attempts=0 if max_attempts is None else whole("max_attempts", max_attempts, 1, 1000),
+                reserve_usd=reserve_usd,
+                undo=undo and enqueue_request(*undo._arguments),
+                irreversible=irreversible,
+            )
             codec = codec_for(return_type(function) if returns is MISSING else returns, keeps_times=True)
-            attempts = 0 if max_attempts is None else whole("max_attempts", max_attempts, 1, 1000)
-            step = StepRun(self._context, name, None if timeout is None else seconds("timeout", timeout, 0.001))
-            step._reserve_usd = reserve_usd
-        declared = Undo(self._checked(name, undo), codec, step._timeout) if undo else None
-        record = await self._on_loop(
-            execution.begin_run(step, self._caller, attempts, reserve_usd, uncancellable, declared)
-        )
-        return await self._decode(record or await self._run(execution, step, function, codec), codec)
+            limit = None if timeout is None else seconds("timeout", timeout, 0.001)
+        runs = StepFunction(function, codec, limit, reserve_usd, self._context.outcome_of, self._blocking)
+        return await self._decode(await self._record(start, runs), codec)
 
+    @_must_be_awaited
+    async def all(self, name: str, branches: Mapping[str, Callable[[Self], Awaitable[T]]]) -> dict[str, T]:
+        """Runs functions as parallel branches, and returns their results under the same keys.
+
+        Each function gets its own job, with which it must make its calls. Their steps' functions overlap, but the
+        branches take turns to run their own code, so they can share variables without locks.
+
+        Raises:
+            Exception: What a branch has raised, after all branches have ended. An ordinary error comes before a
+                decision, such as `Discard`, and that comes before a `StepFailed` with the reason `exhausted`.
+        """
+        async with self._checking(name):
+            if not isinstance(branches, Mapping):
+                raise TypeError('pass a dictionary, for example {"stock": lambda job: job.step(...)}')
+            start, codes = self._start(name, pb.STEP_KIND_GROUP), dict(branches)
+        return dict(zip(codes, await self._group(start, codes), strict=True))
+
+    @_must_be_awaited
+    async def map(
+        self,
+        name: str,
+        items: Iterable[In],
+        function: Callable[[In, Self], Awaitable[T]],
+        *,
+        concurrency: int | None = None,
+    ) -> list[T]:
+        """Runs `function(item, job)` as one branch for each item, like `all`, and returns the list of results.
+
+        Args:
+            items: Values that have a JSON form. If a replay passes others, the attempt fails with `STEP_CHANGED`.
+            concurrency: How many branches may run at once, from 1 to 10,000. Default: all of them. After a branch
+                has raised an exception, no further branch begins.
+        """
+        async with self._checking(name):
+            listed = list(items)
+            limit = 0 if concurrency is None else whole("concurrency", concurrency, 1, 10_000)
+            start = self._start(name, pb.STEP_KIND_GROUP, fingerprint=fingerprint(listed), concurrency=limit)
+            codes = {str(index): partial(function, item) for index, item in enumerate(listed)}
+        return await self._group(start, codes)
+
+    @_must_be_awaited
     async def sleep(self, name: str, duration: Duration) -> None:
-        """Waits for a duration, counted from the first time that the job reached this step. It may be negative."""
-        await self._wait(name, duration)
+        """Waits for a duration, counted from the first time that the job reached this call. It may be negative."""
+        async with self._checking(name):
+            start = self._start(name, pb.STEP_KIND_SLEEP, wait=pb.StepWait(timeout_ms=_millis("duration", duration)))
+        _completed(await self._record(start))
 
+    @_must_be_awaited
     async def sleep_until(self, name: str, time: datetime) -> None:
         """Waits until a time, which must have a time zone. A time in the past does not wait."""
-        with _naming(name):
-            deadline = timestamp("time", time)
-        await self._wait(name, None, deadline=deadline)
+        async with self._checking(name):
+            start = self._start(name, pb.STEP_KIND_SLEEP, wait=pb.StepWait(deadline=timestamp("time", time)))
+        _completed(await self._record(start))
 
     @overload
     async def wait_for(
@@ -210,6 +258,7 @@ class Steps:
         timeout: Duration | None = None,
         default: Any = ...,
     ) -> Any: ...
+    @_must_be_awaited
     async def wait_for(
         self,
         name: str,
@@ -223,40 +272,43 @@ class Steps:
 
         Args:
             returns: The value's type. A signal of another type is skipped, and the wait goes on. Default: any value.
-            signal: The signal's name. Default: the step's name.
-            timeout: How long to wait. With 0, the step only takes a signal that has already arrived. Default: 366 days.
+            signal: The signal's name. Default: the call's name.
+            timeout: How long to wait. With 0, the call only takes a signal that has already arrived. Default: 366 days.
             default: What to return after the timeout, instead of raising.
 
         Raises:
-            TimeoutError: No signal has arrived in time, and there is no `default`.
+            StepFailed: No signal has arrived in time (`timed_out`), and there is no `default`.
         """
-        with _naming(name):
-            codec = codec_for(returns)
-        misfit = None if returns is Any else partial(_misfit, codec)
-        record = await self._wait(name, timeout, misfit, signals=[name if signal is None else signal])
-        if record.trigger != pb.WAIT_TRIGGER_TIMEOUT:
-            return await self._decode(record, codec)
-        if default is MISSING:
-            raise TimeoutError(
-                f'step "{name}" got no signal in time. Catch TimeoutError, or pass default= to wait_for.'
-            )
+        async with self._checking(name):
+            codec, signals = codec_for(returns), [name if signal is None else signal]
+        first = record = await self._wait(name, timeout, signals=signals)
+        numbers = count(2)
+        while default is MISSING or not _has_timed_out(record):
+            text = _completed(record).result_json or "null"
+            with suppress(Exception):  # A validator can raise anything.
+                return codec.decode(text)
+            record = await self._wait(f"{name}#{next(numbers)}", None, signals=signals, deadline=first.deadline)
         return default
 
+    @_must_be_awaited
     async def approval(self, name: str, question: str, *, timeout: Duration | None = None) -> Approval:
-        """Asks a person, who answers in the dashboard or with `approve` or `reject`. The job continues either way.
+        """Asks a person, who answers in the dashboard or with `approve` or `reject`. It returns only if they approve.
 
         Args:
             question: The text that the person sees, with 1 to 4,096 bytes. If a replay asks a different question under
                 the same name, the attempt fails with `STEP_CHANGED`.
             timeout: How long to wait for an answer. Default: 366 days.
-        """
-        with _naming(name):
-            short("question", question, 4096, 1)
-        record = await self._wait(name, timeout, question=question)
-        timed_out = record.trigger == pb.WAIT_TRIGGER_TIMEOUT
-        return Approval(record.approved, timed_out, record.actor or None, record.note or None)
 
-    @_capturing_undo
+        Raises:
+            StepFailed: The person said no (`rejected`), or nobody answered in time (`timed_out`).
+        """
+        async with self._checking(name):
+            wait = pb.StepWait(question=short("question", question, 4096, 1), timeout_ms=_millis("timeout", timeout))
+            start = self._start(name, pb.STEP_KIND_QUESTION, wait=wait, fingerprint=fingerprint(question))
+        record = _completed(await self._record(start))
+        return Approval(record.actor or None, record.note or None)
+
+    @_must_be_awaited
     async def start(
         self,
         name: str,
@@ -264,32 +316,22 @@ class Steps:
         payload: In,
         *,
         detached: bool = False,
-        payload_may_vary: bool = False,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> Child[T]:
         """Enqueues a child job exactly once, and returns without waiting for it.
 
         Args:
             job: A job definition, or the name of a queue.
-            detached: True lets the child keep running when this job finishes. By default, it is then cancelled.
-            payload_may_vary: True lets a replay pass another payload or queue, such as one with a timestamp, and still
-                get the recorded child. By default, that fails the attempt with `STEP_CHANGED`.
-            uncancellable: True lets the child start and finish although this job has been asked to cancel, unless that
-                is forced. Set it for children that undo work, such as a refund.
-            undo: Reverses the child's work, like the `undo` of `step`. It runs after the child has finished, unless
-                the child has rolled back with its own undos. So if the child's step voids a charge and this undo
-                refunds it, only one of them runs. You cannot combine it with `detached`.
+            payload: If a replay passes another payload or queue, the attempt fails with `STEP_CHANGED`.
+            detached: True lets the child keep running when this job finishes. By default, it is then cancelled, and
+                the undos of a completed child run if this job rolls back.
             **options: See `JobOptions`. A child cannot have `unique_key`, `depends_on` or `batch_id`.
         """
-        execution = await self._enter(name)
-        write = _child(name, job, payload, detached, payload_may_vary, uncancellable, options)
-        undos = self._child_undos(name, undo, job, [payload])
-        [record] = await self._on_loop(execution.open([write], self._caller, undos, is_start=True))
-        return Child(self, record if record.child_job_id else self._completed(record), _result_codec(job))
+        async with self._checking(name):
+            start = self._start(name, pb.STEP_KIND_START, **_child(job, payload, detached, options))
+        return Child(self, name, _completed(await self._record(start)), _result_codec(job))
 
-    @_capturing_undo
+    @_must_be_awaited
     async def call(
         self,
         name: str,
@@ -297,19 +339,14 @@ class Steps:
         payload: In,
         *,
         detached: bool = False,
-        payload_may_vary: bool = False,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
-        execution = await self._enter(name)
-        write = _child(name, job, payload, detached, payload_may_vary, uncancellable, options)
-        undos = self._child_undos(name, undo, job, [payload])
-        [record] = await self._on_loop(execution.open([write], self._caller, undos))
-        return await self._decode(record, _result_codec(job))
+        async with self._checking(name):
+            start = self._start(name, pb.STEP_KIND_CALL, **_child(job, payload, detached, options))
+        return await self._decode(await self._record(start), _result_codec(job))
 
-    @_capturing_undo
+    @_must_be_awaited
     async def call_all(
         self,
         name: str,
@@ -317,29 +354,32 @@ class Steps:
         payloads: Iterable[In],
         *,
         detached: bool = False,
-        payload_may_vary: bool = False,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> list[T]:
-        """Runs one child job for each payload, as the steps `name/0`, `name/1` and so on, and returns their results.
+        """Runs one child job for each payload, as the calls `name/0`, `name/1` and so on, and returns their results.
 
-        It waits until all children have finished, and then raises `StepFailed` for the first in the list that failed.
-        A replay finds each child by its payload, so the list may change its order, grow or shrink. If one payload has
-        replaced another, the attempt fails with `STEP_CHANGED`. With `payload_may_vary`, only the index counts.
+        It works like `map` over `call`, but the job wakes up only once, when all children have finished.
         """
-        execution = await self._enter(name)
-        child = partial(
-            _child, job=job, detached=detached, may_vary=payload_may_vary, uncancellable=uncancellable, options=options
-        )
-        payloads = list(payloads)
-        undos = self._child_undos(name, undo, job, payloads)
-        writes = [child(f"{name}/{at}", payload=payload) for at, payload in enumerate(payloads)]
-        records = await self._on_loop(execution.open_list(name, writes, self._caller, undos))
-        if failure := failure_among(records):
-            self._completed(failure)
+        async with self._checking(name):
+            start = self._start(name, pb.STEP_KIND_GROUP)
+            parts = [
+                pb.StepStart(
+                    name=f"{start.name}/{index}",
+                    branch=start.branch,
+                    kind=pb.STEP_KIND_CALL,
+                    **_child(job, payload, detached, options),
+                )
+                for index, payload in enumerate(payloads)
+            ]
+            queue, values = job if isinstance(job, str) else job.queue, [_payload(one.child) for one in parts]
+            fill(start, fingerprint=fingerprint([queue, values]))
+        records = await self._enter(start, partial(Call, parts=parts))
+        failed = sorted((one for one in records if one.state == pb.STEP_STATE_FAILED), key=_finished_version)
+        if failed:
+            raise error_of_group([_failure(one) for one in failed])
         return [await self._decode(record, _result_codec(job)) for record in records]
 
+    @_must_be_awaited
     async def first(
         self,
         name: str,
@@ -348,7 +388,7 @@ class Steps:
         signals: Sequence[str] = (),
         timeout: Duration | None = None,
     ) -> Winner:
-        """Waits for whichever happens first. Its timeout keeps running while the job is suspended.
+        """Waits for whichever happens first: a child finishes, a signal arrives or the time is up.
 
         Args:
             children: Up to 1,000 children from `start`. The losers keep running until this job finishes.
@@ -358,229 +398,167 @@ class Steps:
         Raises:
             StepFailed: The child that finished first is dead, cancelled or deleted.
         """
-        with _naming(name):
+        async with self._checking(name):
             if not (items("signals", signals) or children or timeout is not None):
                 raise ValueError("there is nothing to wait for; pass children, signals or a timeout")
-        codecs = {child.name: child._codec for child in children}
-        record = await self._wait(name, timeout, steps=list(codecs), signals=signals)
-        if record.trigger == pb.WAIT_TRIGGER_STEP:
-            [won] = await self._on_loop(self._context.start().receive([record.trigger_name], self._caller, "never"))
-            return Winner("child", won.name, await self._decode(won, codecs.get(won.name) or codec_for(Any)))
-        if record.trigger == pb.WAIT_TRIGGER_SIGNAL:
-            return Winner("signal", record.trigger_name, parsed(record.result_json))
-        return Winner("timeout")
+            by_name = {child._full_name: child for child in children}
+        record = await self._wait(name, timeout, signals=signals, children=list(by_name))
+        if child := by_name.get(record.child):
+            return Winner("child", child.name, await self._decode(record, child._codec))
+        if _has_timed_out(record):
+            return Winner("timeout")
+        return Winner("signal", record.signal, parsed(_completed(record).result_json))
 
+    @_must_be_awaited
     async def patched(self, name: str) -> bool:
         """Returns False if the job had passed this point before you added the call, so that it can skip new code."""
-        execution = await self._enter(name)
-        record = await self._on_loop(execution.patched(name, self._caller))
-        return bool(record and await self._decode(record, codec_for(bool)))
-
-    def _checked(self, name: str, undo: object) -> Closure:
-        closure = cast("Closure", undo)  # See `_capturing_undo`.
-        with _naming(name):
-            if not callable(closure.function):
-                raise TypeError("undo must be a function, for example `lambda: refund(order)`")
-            if self._blocking and inspect.iscoroutinefunction(closure.function):
-                raise TypeError("its undo is an async function, so its handler must be `async def`")
-        return closure
-
-    def _child_undos(
-        self, name: str, undo: object, job: JobDefinition[Any, Any] | str, payloads: list[Any]
-    ) -> list[Undo]:
-        return [Undo(self._checked(name, undo), _result_codec(job), payload=one) for one in payloads if undo]
-
-    async def _roll_back(self, rollback: Rollback) -> Outcome | None:
-        """Runs the undos that the handler's replay has collected, and returns the verdict."""
-        await self._on_loop(self._context.start_undos(rollback))
-        for record in rollback.steps_to_undo():
-            if failure := await self._undo(rollback, record):
-                await self._on_loop(self._context.start().halt(failure))
-        cause = f"this error: {rollback.start.error}" if rollback.start.error else "its cancellation."
-        verdict = RolledBack(f"ROLLED_BACK: The job has undone its steps after {cause}")
-        with suppress(Interrupted):  # An exception would make a transaction in `around_job` discard the undos' work.
-            await self._on_loop(self._context.start().halt(verdict))
-        return self._context.verdict
-
-    async def _undo(self, rollback: Rollback, record: pb.StepRecord) -> Outcome | None:
-        """Runs one step's undo. Returns the attempt's outcome if the rollback cannot go on."""
-        execution, undo = self._context.start(), rollback.undos.get(record.name)
-        if not undo:
-            missing = "must be undone, but the handler has not reached it with an undo."
-            remedy = "Restore the step and its undo, guard new steps with patched, and read changing data inside steps."
-            cause = rollback.obstacle and f" The handler's error was: {rollback.obstacle}"
-            return step_error("STEP_CHANGED", record.name, f"{missing} {remedy}{cause}")
-        if problem := undo.closure.problem():
-            return step_error("UNDO_VARIABLE_CHANGED", record.name, problem)
-        result = await self._decode(record, undo.codec) if record.state == pb.STEP_STATE_COMPLETED else None
-        step: UndoRun = UndoRun(self._context, record, undo, result)
-        stored = await self._on_loop(execution.begin_run(step, self._caller, 0, 0, uncancellable=False, undo=None))
-        try:
-            self._completed(stored or await self._run(execution, step, undo.closure.function, None))
-        except StepFailed as error:
-            return apply_on_error(error, ())
-        return None
+        async with self._checking(name):
+            start = self._start(name, pb.STEP_KIND_PATCH)
+        return bool(await self._ask(self._context.steps().patched, start))
 
     @property
-    def _caller(self) -> Caller:
-        return threading.get_ident() if self._blocking else asyncio.current_task()
+    def _branch(self) -> Branch:
+        return self._own_branch or self._context.steps().root
 
-    async def _enter(self, name: str) -> Execution:
-        """Checks that the caller may use a step with this name."""
-        context = self._context
-        is_over = context.is_closed or (context.rollback and context.rollback.has_started and not context.step)
-        if is_over or context.verdict:
-            await self._slow_down_endless_loop()
-        if is_over or context.is_closed:
-            if not _is_unwinding():
-                self._note_refusal()
+    def _start(self, name: str, kind: pb.StepKind, **fields: Any) -> pb.StepStart:
+        if not isinstance(name, str):
+            raise TypeError("the first argument must be the call's name")
+        path = self._branch.path
+        full_name = short("its full name", path + _escaped(short("its name", name, 255, 1)))
+        return pb.StepStart(name=full_name, branch=path, kind=kind, **fields)
+
+    @asynccontextmanager
+    async def _checking(self, name: str) -> AsyncIterator[None]:
+        """Parks the job if the block finds an invalid argument."""
+        try:
+            yield
+        except (TypeError, ValueError) as error:
+            await self._refuse(problems.invalid(self._branch.path + str(name), error))
+
+    async def _refuse(self, problem: Outcome) -> NoReturn:
+        await self._ask(self._context.steps().refuse, problem)
+        raise Interrupted
+
+    async def _ask(self, method: Callable[..., None], *arguments: Any) -> Any:
+        """Calls a method of the execution with a caller, and returns or raises the answer that the caller gets."""
+        execution, caller = self._context.steps(), self._context.caller(blocking=self._blocking)
+        if execution.loop.is_closed():
             raise Interrupted
-        with _naming(name):
-            if not isinstance(name, str):
-                raise TypeError("the first argument must be the step's name")
-            short("its name", name, 255, 1)
-        execution = context.start()
-        context.lease.can_resume = True
-        if context.job.steps_cursor:  # Middleware can use steps before the handler starts.
-            await context.load(blocking=self._blocking)
-        if self._caller != context.owner and self._caller not in context.track().by_task:
-            context.track().has_threads = True
-        if outer := context.step:
-            problem = f'is used inside the function of step "{outer.name}". Move it out into the handler.'
-            await self._on_loop(execution.halt(step_error("NESTED_STEP", name, problem, is_final=True), abort=True))
-        if context.closures:
-            context.closures.note_assignments()
-        context.track().joins.admit(self._caller, name, sys.exception())
-        return execution
+        execution.tell(method, caller, *arguments)
+        answer = await caller.wait()
+        if isinstance(answer, BaseException):
+            raise answer
+        return answer
 
-    async def _slow_down_endless_loop(self) -> None:
-        """Nothing can stop a loop that catches every exception, but it must not take the processor from other jobs."""
-        self._context.refusals += 1
-        if self._context.refusals <= _REFUSALS_MAX:
-            return
-        if self._blocking:
-            threading.Event().wait(1)
-        else:
-            await asyncio.sleep(1)
-
-    async def _on_loop(self, work: Coroutine[Any, Any, T]) -> T:
-        is_unwinding = _is_unwinding()
+    async def _enter(self, start: pb.StepStart, make: Callable[[Branch, Caller, pb.StepStart], Call | Group]) -> Any:
+        """Makes a call, and blocks until its branch has the turn again."""
+        execution, branch = self._context.steps(), self._branch
         try:
-            return await self._context.call(work, blocking=self._blocking)
-        except Interrupted:
-            if self._context.execution and (failure := self._context.execution.failure_if_abandoned(self._caller)):
-                self._completed(failure)
-            if not is_unwinding:
-                self._note_refusal()
+            return await self._ask(lambda caller: execution.enter(make(branch, caller, start)))
+        except asyncio.CancelledError:
+            execution.tell(execution.drop, start.name)
             raise
 
-    def _note_refusal(self) -> None:
-        """Reports a call that may have come too late for the suspension. The handler's own tasks were waited for."""
-        caller, execution = self._caller, self._context.execution
-        if execution and caller not in self._context.track().by_task:
-            post(execution.loop, execution.note_refusal, caller)
-
-    async def _run(
-        self, execution: Execution, step: StepRun, function: Callable[..., Any], codec: Codec[Any] | None
-    ) -> pb.StepRecord:
-        try:
-            result = await step._call(function, blocking=self._blocking)
-        except BaseException:
-            await self._on_loop(execution.cancel_run(step, self._caller))
-            raise
-        outcome = result if isinstance(result, Outcome) else self._encode(step, result, codec) if codec else None
-        return await self._on_loop(execution.end_run(step, self._caller, outcome))
-
-    def _encode(self, step: StepRun, result: Any, codec: Codec[Any]) -> Outcome | None:
-        """Adds a function's result to its report, or else returns why that is a failure."""
-        try:
-            text = codec.encode(result)
-        except Exception as error:  # noqa: BLE001 - a serializer can raise anything, and a retry would do so again
-            message = f"INVALID_JSON: it returned a value that cannot be stored: {error}"
-            fill(step._report, error=described(Discard(message))[0], error_reason="INVALID_JSON")
-            return Discard(message)
-        try:
-            codec.verify(result, text)
-        except Exception as error:  # noqa: BLE001 - a validator can raise anything
-            problem = f'step "{step.name}" returned a value that does not fit the type {codec.type_name}: {error}'
-            outcome = apply_on_error(ValueError(problem), self._context.on_error)
-            fill(step._report, error=described(outcome)[0])
-            return outcome
-        fill(step._report, result_json=text)
-        return None
+    async def _record(self, start: pb.StepStart, function: StepFunction | None = None) -> pb.StepRecord:
+        records: list[pb.StepRecord] = await self._enter(start, partial(Call, parts=[start], function=function))
+        return records[0]
 
     async def _wait(
-        self, name: str, timeout: Duration | None, misfit: Misfit | None = None, **fields: Any
+        self,
+        name: str,
+        timeout: Duration | None,
+        *,
+        signals: Sequence[str] = (),
+        children: Sequence[str] = (),
+        **fields: Any,
     ) -> pb.StepRecord:
-        execution = await self._enter(name)
-        with _naming(name):
-            wait = pb.StepWait(**fields)
-            if timeout is not None:  # A duration that is computed from the clock can be negative in a replay.
-                length = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
-                fill(wait, timeout_ms=millis("the duration", max(length, 0)))
-        [record] = await self._on_loop(
-            execution.open([pb.StepWrite(name=name, wait=wait)], self._caller, misfit=misfit)
-        )
-        return self._completed(record)
+        async with self._checking(name):
+            wait = pb.StepWait(signals=signals, children=children, timeout_ms=_millis("timeout", timeout), **fields)
+            hashed = fingerprint([sorted(signals), sorted(children)])
+            start = self._start(name, pb.STEP_KIND_WAIT, wait=wait, fingerprint=hashed)
+        return await self._record(start)
 
-    def _completed(self, record: pb.StepRecord) -> pb.StepRecord:
-        if not is_failure(record):
-            return record
-        self._context.track().joins.note_error(self._caller)
-        key = self._context.key_of(record.name)
-        if record.error_reason == "JOB_CANCELLED":
-            raise JobCancelled(record.name, key)
-        error = "the handler has cancelled it" if is_withdrawn(record) else record.error or "it was cancelled"
-        raise StepFailed(record.name, error, record.error_reason, record.child_job_id, key)
+    async def _group(self, start: pb.StepStart, codes: Mapping[str, Callable[[Any], Any]]) -> list[Any]:
+        execution, functions = self._context.steps(), list(codes.values())
+
+        async def run(branch: Branch) -> None:
+            value, error, job = None, None, self._for_branch(branch)
+            branch.task = None if self._blocking else asyncio.current_task()
+            branch_job.set(job)
+            try:
+                value = functions[branch.index](job)
+                if not self._blocking and inspect.isawaitable(value):
+                    value = await value
+                if isinstance(value, Outcome):
+                    raise value
+            except GeneratorExit:
+                raise
+            except BaseException as raised:  # noqa: BLE001 - the group raises it
+                error = raised
+            execution.tell(execution.end, branch, value, error)
+
+        for key, code in codes.items():
+            if not (isinstance(key, str) and callable(code)):
+                problem = f"the branch {key!r} needs a string as its key and a function, such as lambda job: ..."
+                await self._refuse(problems.invalid(start.name, problem))
+        paths = [f"{start.name}/{_escaped(key)}/" for key in codes]
+        values: list[Any] = await self._enter(start, partial(Group, paths=paths, run=run))
+        return values
+
+    def _for_branch(self, branch: Branch) -> Any:
+        """Returns the job that a branch is given."""
+        job: Any = copy(self)
+        job._own_branch = branch
+        return job
 
     async def _decode(self, record: pb.StepRecord, codec: Codec[T]) -> T:
-        text = self._completed(record).result_json or "null"
+        text = _completed(record).result_json or "null"
         try:
             return codec.decode(text)
         except ValueError as error:
-            problem = f"has a stored value that does not fit the type {codec.type_name}: {error}"
-        return await self._on_loop(
-            self._context.start().fail_call(self._caller, step_error("STEP_CHANGED", record.name, problem))
-        )
+            await self._refuse(problems.result_changed(record.name, codec.type_name, error))
 
 
-def _is_unwinding() -> bool:
-    """Whether the caller is in an `except` or `finally` block that a cancellation has reached."""
-    return isinstance(sys.exception(), asyncio.CancelledError)
+def _escaped(name: str) -> str:
+    return name.replace("%", "%25").replace("/", "%2F")
 
 
-def _misfit(codec: Codec[Any], record: pb.StepRecord) -> str | None:
-    try:
-        codec.decode(record.result_json or "null")
-    except Exception as error:  # noqa: BLE001 - a validator can raise anything
-        return f"the value does not fit the type {codec.type_name}: {error}"
-    return None
+def _millis(what: str, duration: Duration | None) -> int | None:
+    """A duration that is computed from the clock can be negative in a replay."""
+    length = duration.total_seconds() if isinstance(duration, timedelta) else duration
+    return None if length is None else millis(what, max(length, 0))
 
 
-def _child(
-    name: str,
-    job: JobDefinition[Any, Any] | str,
-    payload: Any,
-    detached: bool,
-    may_vary: bool,
-    uncancellable: bool,
-    options: JobOptions,
-) -> pb.StepWrite:
-    with _naming(name):
-        request = enqueue_request(job, payload, options)
-    call = pb.StepCall(job=request, detached=detached, fingerprint="" if may_vary else fingerprint(request))
-    return pb.StepWrite(name=name, call=call, uncancellable=uncancellable)
+def _child(job: JobDefinition[Any, Any] | str, payload: Any, detached: bool, options: JobOptions) -> dict[str, Any]:
+    """Returns the fields of a start that enqueues a child."""
+    request = enqueue_request(job, payload, options)
+    return {"child": request, "detached": detached, "fingerprint": fingerprint([request.queue, _payload(request)])}
+
+
+def _payload(request: worker_pb2.EnqueueRequest) -> Any:
+    return parsed(request.payload_json, {})
 
 
 def _result_codec(job: JobDefinition[Any, T] | str) -> Codec[T]:
     return codec_for(Any) if isinstance(job, str) else job.result
 
 
-@contextmanager
-def _naming(name: str) -> Iterator[None]:
-    """Adds the step's name to the error for an invalid argument."""
-    try:
-        yield
-    except (TypeError, ValueError) as error:
-        kind = TypeError if isinstance(error, TypeError) else ValueError
-        raise kind(f'step "{name!s:.255}": {error}') from error
+def _finished_version(record: pb.StepRecord) -> int:
+    return record.finished_version
+
+
+def _has_timed_out(record: pb.StepRecord) -> bool:
+    """Whether a wait has reached its own deadline. A child passes on its reason, which can be the same."""
+    return record.reason == worker_pb2.FAILURE_REASON_TIMED_OUT and not record.child
+
+
+def _failure(record: pb.StepRecord) -> StepFailed:
+    reason = enum_word(worker_pb2.FailureReason, "FAILURE_REASON_", record.reason)
+    details = {name: getattr(record, name) or None for name in ("key", "child_job_id", "actor", "note")}
+    return StepFailed(record.name, record.error or reason, reason, **details)
+
+
+def _completed(record: pb.StepRecord) -> pb.StepRecord:
+    if record.state == pb.STEP_STATE_FAILED:
+        raise _failure(record)
+    return record

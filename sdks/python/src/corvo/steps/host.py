@@ -4,23 +4,49 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections import OrderedDict
+from collections.abc import Callable, Coroutine, Sequence
 from contextvars import Context
 from dataclasses import replace
 from itertools import count
+from typing import Any
 
 from corvo.v1 import output_pb2, step_pb2
-from corvo.v1.worker_pb2 import FetchBatchJob
 
+from .._client.step_records import Records
 from .._core.errors import CorvoError, OutOfSpaceError, frame_error, is_lease_lost
 from .._core.retry import Backoff
 from .._core.threads import post
 from .._transport.connection import Connection
 from .batcher import Batcher
-from .records import RecordCache
 
 _FLUSH_INTERVAL_S = 0.1
+_CACHE_BYTES_MAX = 64 * 1024 * 1024
+
+
+class RecordCache:
+    """Keeps the records of the unfinished jobs that ran most recently, so that they read only what has changed."""
+
+    def __init__(self, bytes_max: int = _CACHE_BYTES_MAX) -> None:
+        self._jobs: OrderedDict[str, Records] = OrderedDict()
+        self._bytes_free = bytes_max
+        self._lock = threading.RLock()
+
+    def take(self, job_id: str) -> Records:
+        """Removes and returns a job's records, so that two executions never share them. They may be out of date."""
+        with self._lock:
+            records = self._jobs.pop(job_id, None)
+            self._bytes_free += records.size if records else 0
+        return records or Records()
+
+    def put(self, job_id: str, records: Records) -> None:
+        """Stores records that the caller no longer changes."""
+        with self._lock:
+            self.take(job_id)
+            self._jobs[job_id] = records
+            self._bytes_free -= records.size
+            while self._bytes_free < 0:
+                self.take(next(iter(self._jobs)))
 
 
 class Rejection(Exception):
@@ -37,10 +63,8 @@ class Rejection(Exception):
             return cls(error, step_pb2.STEP_ACTION_RESEND, error.retry_after or 0)
         if is_lease_lost(error):
             return cls(error, step_pb2.STEP_ACTION_LEASE_LOST)
-        if error.reason.endswith("TOO_LARGE"):
-            return cls(error, step_pb2.STEP_ACTION_FAIL_STEP)
-        is_final = error.code == "invalid_argument"
-        return cls(error, step_pb2.STEP_ACTION_DISCARD if is_final else step_pb2.STEP_ACTION_FAIL)
+        is_invalid = error.code == "invalid_argument" or error.reason.endswith("TOO_LARGE")
+        return cls(error, step_pb2.STEP_ACTION_PARK if is_invalid else step_pb2.STEP_ACTION_STOP)
 
 
 class StepHost:
@@ -50,7 +74,6 @@ class StepHost:
 
     Attributes:
         stuck_grace: How many seconds a handler or a step's function has to return after it was told to stop.
-        is_in_process: True in a handler's own process, whose requests pass through the worker.
     """
 
     def __init__(
@@ -60,18 +83,15 @@ class StepHost:
         cache: RecordCache | None = None,
         *,
         stuck_grace: float = 30,
-        is_in_process: bool = False,
     ) -> None:
-        self.stuck_grace, self.is_in_process = stuck_grace, is_in_process
+        self.stuck_grace = stuck_grace
         self.connection = replace(connection, tries=1)
         self.cache = cache or RecordCache()
         self.chunks = Batcher(self._append_output)
-        self.on_interrupt: Callable[[FetchBatchJob, float], object] = lambda _job, _grace: None
-        """Called when the steps have decided a job's outcome, with the seconds that its handler has to return."""
         self._updates = Batcher(self._write_steps)
         self._loop = loop
         self._closed = asyncio.Event()
-        self._late_reports: set[asyncio.Task[None]] = set()
+        self._tasks: set[asyncio.Task[None]] = set()
         self._flushes: list[Callable[[], object]] = []
 
     @property
@@ -91,8 +111,8 @@ class StepHost:
         tries = count()
         while True:
             try:
-                result = await self._updates.send(update, len(update.steps))
-                if not result.HasField("error"):
+                result = await self._updates.send(update, len(update.finish) + len(update.start))
+                if not result.HasField("error") and result.action != step_pb2.STEP_ACTION_LEASE_LOST:
                     return result
                 rejection = Rejection(frame_error(result.error), result.action, result.retry_after_ms / 1000)
             except CorvoError as error:
@@ -101,16 +121,11 @@ class StepHost:
                 raise rejection
             await asyncio.sleep(Backoff().wait(next(tries), rejection.retry_after or None))
 
-    def report_late(self, job: FetchBatchJob, late_ms: int) -> None:
-        """Tells the server in the background that a branch has called a step after its job was suspended."""
-
-        async def send() -> None:
-            with suppress(Rejection):  # The job has already moved on.
-                await self.update(step_pb2.StepUpdate(job_id=job.job_id, fence=job.fence, late_ms=late_ms))
-
-        task = asyncio.create_task(send(), context=Context())
-        self._late_reports.add(task)
-        task.add_done_callback(self._late_reports.discard)
+    def keep(self, work: Coroutine[Any, Any, None]) -> None:
+        """Runs something in the background, outside of any job's context."""
+        task = asyncio.create_task(work, context=Context())
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
 
     def flush_soon(self, flush: Callable[[], object]) -> None:
         """Calls the function within 100 ms. All jobs share one timer, so that their output shares a request."""

@@ -1,17 +1,12 @@
-"""Keeps one running job's step records in sync with the server, with at most one request in flight.
-
-Requests run in a task of their own, so a result is still recorded if the code that was waiting for it is cancelled.
-"""
+"""Sends one running job's updates to the server, and keeps a copy of its step records up to date."""
 
 from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Callable, Iterable
-from contextvars import Context
-from dataclasses import dataclass
+from collections.abc import Callable, Sequence
 from itertools import count
-from typing import Protocol
+from typing import NamedTuple
 
 from corvo.v1 import step_pb2 as pb
 from corvo.v1.worker_pb2 import FetchBatchJob
@@ -19,164 +14,110 @@ from corvo.v1.worker_pb2 import FetchBatchJob
 from .._client.step_records import Records
 from .._core.errors import CorvoError, is_temporary
 from .._core.retry import Backoff
+from .._jobs.lease import LeaseState
 from .batcher import take_batch
 from .host import Rejection, StepHost
 from .output import Output
 
 
-class Listener(Protocol):
-    """What the journal needs from its execution."""
-
-    @property
-    def has_running_steps(self) -> bool:
-        """Whether a function is running, or may start without a reservation."""
-
-    def on_change(self, records: Iterable[pb.StepRecord]) -> None:
-        """Takes changed records. It is called with none when `is_busy` changes."""
-
-    def on_result(self, result: pb.StepUpdateResult, writes: list[pb.StepWrite]) -> None:
-        """Takes the response to an update that was accepted."""
-
-    def on_rejection(self, name: str, rejection: Rejection) -> None:
-        """Halts the execution, because a write of this step was rejected. A read has no name."""
-
-
-@dataclass(slots=True)
-class _Request:
-    write: pb.StepWrite | None
+class _Part(NamedTuple):
+    message: pb.StepFinish | pb.StepStart
     size: int
-    then: Callable[[], None] | None
-    further_steps: int
     parts: int = 1
 
 
 class Journal:
-    """The records of one lease.
+    """The records of one lease. Its methods raise `Rejection`.
 
     Attributes:
-        attempts_left: How many more attempts the job has if this attempt fails.
-        was_rejected: True after a rejected write. From then on, only the outcomes and costs of functions are sent.
+        finishes: The outcomes of functions that the server has not confirmed, in order.
+        is_current: The worker's cache had the records with which the job was fetched.
     """
 
-    def __init__(self, host: StepHost, job: FetchBatchJob, output: Output, listener: Listener) -> None:
-        self._host, self._job_id, self._fence = host, job.job_id, job.fence
-        self._output, self._listener = output, listener
-        self.records = Records()
-        self.attempts_left = job.max_retries - (job.attempt - job.attempts_before)
-        self._queue: deque[_Request] = deque()
-        self._batch: deque[_Request] = deque()
-        self._sender: asyncio.Task[None] | None = None
-        self._is_closed = self.was_rejected = False
+    def __init__(
+        self,
+        host: StepHost,
+        job: FetchBatchJob,
+        lease: LeaseState,
+        output: Output,
+        on_record: Callable[[pb.StepRecord], None],
+    ) -> None:
+        self._host, self._job, self._lease, self._output, self._on_record = host, job, lease, output, on_record
+        self.records = host.cache.take(job.job_id) if job.steps_cursor else Records()
+        self.is_current = self.records.cursor == job.steps_cursor
+        self.finishes: list[pb.StepFinish] = []
 
-    @property
-    def is_busy(self) -> bool:
-        """Whether a request is unconfirmed."""
-        return self._sender is not None
+    async def write(self, starts: Sequence[pb.StepStart], suspend: pb.Suspension | None) -> tuple[int, list[str]]:
+        """Sends `finishes` and the starts, and returns the server's action and the functions to run."""
+        messages: list[pb.StepFinish | pb.StepStart] = [*self.finishes, *starts]
+        left = deque(_Part(one, one.ByteSize()) for one in messages)
+        run: list[str] = []
+        while True:
+            batch = [part.message for part in take_batch(left)] if left else []
+            finish = [one for one in batch if isinstance(one, pb.StepFinish)]
+            start = [one for one in batch if isinstance(one, pb.StepStart)]
+            further = sum(part.message.name not in self.records.by_name for part in left)
+            update = pb.StepUpdate(finish=finish, start=start, further_steps=further, suspend=None if left else suspend)
+            result = await self._update(update)
+            del self.finishes[: len(finish)]
+            run += result.run
+            if result.action or not left:
+                return result.action, run
+            if run or any(record.finished_version for record in result.steps):
+                suspend = None
 
-    def submit(self, write: pb.StepWrite | None, then: Callable[[], None] | None = None, further: int = 0) -> None:
-        """Writes a step. With None, it only reads the records that have changed.
-
-        Args:
-            then: Is called when `records` reflects the write, or else after the execution has halted.
-            further: How many more new steps of the same call will follow.
-        """
-        self._queue.append(_Request(write, write.ByteSize() if write else 0, then, further))
-        if self._is_closed:
-            self.close()
-        elif not self._sender:
-            self._sender = asyncio.create_task(self._drain(), context=Context())
-            self._listener.on_change(())
-
-    async def confirm(self, write: pb.StepWrite | None) -> None:
-        """Submits a write, and waits until `submit` would call `then`."""
-        confirmed = asyncio.Event()
-        self.submit(write, confirmed.set)
-        await confirmed.wait()
-
-    def close(self) -> None:
-        """Drops all unconfirmed and later requests, because the job no longer belongs to this execution."""
-        self._is_closed = True
-        if self._sender:
-            self._sender.cancel()
-        self._sender = None
-        _conclude(self._batch)
-        _conclude(self._queue)
-
-    async def _drain(self) -> None:
-        while self._queue:
-            self._batch = deque(take_batch(self._queue))
-            if not await self._send(list(self._batch)):
-                # The rejection is about the whole update. This finds the step at fault, and saves the others' results.
-                for request in list(self._batch):
-                    await self._send([request])
-            _conclude(self._batch)
-        self._sender = None
-        self._listener.on_change(())
-
-    async def _send(self, batch: list[_Request]) -> bool:
-        """Returns False if several writes were rejected together."""
-        writes = [one.write for one in batch if one.write and not (self.was_rejected and _starts_step(one.write))]
-        if self.was_rejected and not writes:
-            return True
+    async def park(self, mistake: str) -> None:
+        """Parks the job, and saves the queued outcomes unless they are the reason."""
+        finishes, self.finishes = self.finishes, []
         try:
-            await self._write(writes, batch[-1].further_steps)
-        except Rejection as rejection:
-            if len(writes) > 1 and rejection.action != pb.STEP_ACTION_LEASE_LOST:
-                return False
-            write = writes[0] if writes else pb.StepWrite()
-            if rejection.action == pb.STEP_ACTION_FAIL_STEP and write.run.result_json:
-                write.run.MergeFrom(pb.StepOutcome(error=f"TOO_LARGE: {rejection.error}", error_reason="TOO_LARGE"))
-                write.run.ClearField("result_json")
-                return await self._send(batch)
-            self.was_rejected = True
-            self._listener.on_rejection(write.name, rejection)
-            if write.run.HasField("usage"):  # The function has spent this anyway.
-                self.submit(pb.StepWrite(name=write.name, after_version=write.after_version, settle=write.run.usage))
-        return True
+            await self._update(pb.StepUpdate(finish=finishes, park=mistake))
+        except Rejection:
+            if not finishes:
+                raise
+            await self._update(pb.StepUpdate(park=mistake))
 
-    async def _write(self, writes: list[pb.StepWrite], further_steps: int = 0) -> None:
+    def close(self, *, may_resume: bool) -> None:
+        """Leaves the records to the job's next execution on this worker."""
+        records, self.records = self.records, Records()
+        if may_resume and records.cursor:
+            self._host.cache.put(self._job.job_id, records)
+
+    async def _update(self, update: pb.StepUpdate) -> pb.StepUpdateResult:
         await self._output.flush()
-        has_more_outcomes = any(one.write and one.write.HasField("run") for one in self._queue)
-        update = pb.StepUpdate(
-            job_id=self._job_id,
-            fence=self._fence,
-            steps=writes,
-            cursor=self.records.cursor,
-            has_running_steps=has_more_outcomes or self._listener.has_running_steps,
-            further_steps=further_steps,
-        )
-        result = await self._host.update(update)
-        if result.state == "active":
-            self.attempts_left = result.attempts_left
-            self.records.linger_ms, self.records.is_cancelling = result.linger_ms, result.cancelling
-            self.records.apply(result)
-            self._listener.on_change(result.steps)
-        self._listener.on_result(result, writes)
-        if result.has_more and result.state == "active":
+        update.MergeFrom(pb.StepUpdate(job_id=self._job.job_id, fence=self._job.fence, cursor=self.records.cursor))
+        self._lease.is_leaving = ends_lease(update)
+        result = None
+        try:
+            result = await self._host.update(update)
+        finally:
+            self._lease.is_leaving = result is not None and ends_lease(update, result)
+        if update.park:
+            return result
+        self.records.apply(result)
+        for record in result.steps:
+            self._on_record(record)
+        if result.has_more and not result.action:
             await self._read()
             # A read may come from a node that is behind, whereas an update always reflects every earlier write.
-            await self._write([])
+            result.MergeFrom(pb.StepUpdateResult(action=(await self._update(pb.StepUpdate())).action))
+        return result
 
     async def _read(self) -> None:
         tries = count()
         while True:
             try:
-                page = await self.records.read_page(self._host.connection, self._job_id)
+                page = await self.records.read_page(self._host.connection, self._job.job_id)
             except CorvoError as error:
                 if not is_temporary(error):
                     raise Rejection.of_request(error) from None
                 await asyncio.sleep(Backoff().wait(next(tries), error.retry_after))
                 continue
-            self._listener.on_change(page.steps)
+            for record in page.steps:
+                self._on_record(record)
             if not page.has_more:
                 return
 
 
-def _starts_step(write: pb.StepWrite) -> bool:
-    return not (write.HasField("run") or write.HasField("settle"))
-
-
-def _conclude(requests: deque[_Request]) -> None:
-    while requests:
-        if then := requests.popleft().then:
-            then()
+def ends_lease(update: pb.StepUpdate, result: pb.StepUpdateResult | None = None) -> bool:
+    """Whether an update has ended its lease on purpose. Without its result, whether it may do so."""
+    return bool(update.park) or (result.action == pb.STEP_ACTION_SUSPENDED if result else update.HasField("suspend"))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 
-from .context import current_job, current_step
+from .context import current_job
 from .output import log_entry
 
 _STANDARD_FIELDS = {*vars(logging.makeLogRecord({})), "message", "asctime"}
@@ -19,8 +19,7 @@ class LogHandler(logging.Handler):
     """
 
     def emit(self, record: logging.LogRecord) -> None:
-        step = current_step.get()
-        context = step._context if step and step._is_running else current_job.get()
+        context = current_job.get()
         if context is None:
             return
         try:

@@ -7,7 +7,7 @@ import json
 import logging
 import threading
 from collections import deque
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from contextvars import Context
 from dataclasses import dataclass
 from typing import Any, Literal
@@ -22,7 +22,6 @@ from .._core.threads import post
 from .._jobs.outcome import text_of
 from .batcher import take_batch
 from .host import StepHost
-from .position import Position
 
 log = logging.getLogger("corvo")
 LogLevel = Literal["debug", "info", "warn", "error"]
@@ -31,7 +30,6 @@ _TEXT_CHARACTERS_MAX = _ENTRY_BYTES_MAX // 4
 _JOINED_BYTES_MAX = 8 * 1024
 _BUFFER_BYTES_MAX = 4 * 1024 * 1024
 """Beyond this, the oldest unsent entries are dropped. The server would keep only the newest 1 MiB anyway."""
-_HELD_LOGS_MAX = 1_000
 
 
 def text_entries(text: str) -> list[pb.OutputEntry]:
@@ -71,7 +69,6 @@ class _Buffered:
     number: int
     texts: list[str]
     """The entry's text, followed by the adjacent text that is sent as part of it."""
-    position: str = ""
     parts: int = 1
 
     def can_join(self, entry: pb.OutputEntry) -> bool:
@@ -85,10 +82,8 @@ class Output:
     def __init__(self, host: StepHost, job: FetchBatchJob) -> None:
         self._host, self._job_id, self._fence = host, job.job_id, job.fence
         self._lock = threading.RLock()
-        self._position = None if host.is_in_process else Position(job.output_position)
-        """A handler's process sends all of its text and data, and the worker skips what was written before."""
-        self._held_logs: deque[pb.OutputEntry] | None = deque(maxlen=_HELD_LOGS_MAX) if job.steps_cursor else None
-        """The log lines outside of steps since the last recorded step, or None if the replay is over."""
+        self._loop = host.loop
+        self.is_closed = False
         self._buffer: deque[_Buffered] = deque()
         self._size = 0
         self._last_appended = self._last_due = self._last_sent = 0
@@ -96,61 +91,23 @@ class Output:
         self._is_scheduled = self._has_warned = False
         self._sender: asyncio.Task[None] | None = None
 
-    def append(self, entries: Iterable[pb.OutputEntry]) -> None:
-        """Adds entries, which are sent within 100 ms unless an earlier execution may have written them."""
-        with self._lock:
-            for entry in entries:
-                if entry.step:
-                    self._add([(entry, "")])
-                elif entry.kind != pb.OUTPUT_KIND_LOG:
-                    self._add(self._position.advance(entry) if self._position else [(entry, "")])
-                elif self._held_logs is None:
-                    self._add([(entry, "")])
-                else:
-                    self._held_logs.append(entry)
-
-    def drop_logs(self) -> None:
-        """Drops the log lines that were kept back, because the handler has reached a recorded step."""
-        with self._lock:
-            if self._held_logs:
-                self._held_logs.clear()
-
-    def write_logs(self) -> None:
-        """Writes the log lines that were kept back, because they have turned out to be new."""
-        with self._lock:
-            while self._held_logs:
-                self._add([(self._held_logs.popleft(), "")])
-
-    def release_logs(self) -> None:
-        """Stops keeping log lines back."""
-        with self._lock:
-            self.write_logs()
-            self._held_logs = None
-
-    def end(self, *, has_returned: bool) -> None:
-        """Writes what was kept back. Text that is shorter than before counts only if the handler has returned."""
-        with self._lock:
-            self.release_logs()
-            if has_returned and self._position:
-                self._add(self._position.rewrite())
-
-    def _add(self, entries: list[tuple[pb.OutputEntry, str]]) -> None:
-        if not entries:
+    def append(self, entries: Sequence[pb.OutputEntry]) -> None:
+        """Adds entries, which are sent within 100 ms."""
+        if self.is_closed or not entries:
             return
         with self._lock:
-            for entry, position in entries:
+            for entry in entries:
                 if not (self._buffer and self._buffer[-1].can_join(entry)):
                     self._last_appended += 1
                     self._buffer.append(_Buffered(entry, 0, self._last_appended, []))
                 self._buffer[-1].texts.append(entry.text)
-                self._buffer[-1].position = position
                 self._buffer[-1].size += (size := entry.ByteSize())
                 self._size += size
             while self._size > _BUFFER_BYTES_MAX:
                 self._size -= self._buffer.popleft().size
             was_scheduled, self._is_scheduled = self._is_scheduled, True
         if not was_scheduled:
-            post(self._host.loop, self._host.flush_soon, self._on_timer)
+            post(self._loop, self._host.flush_soon, self._on_timer)
 
     async def flush(self) -> None:
         """Waits until the entries so far are stored or rejected. It does not wait for entries that come later."""
@@ -176,7 +133,6 @@ class Output:
         for one in batch:
             fill(one.entry, text="".join(one.texts))
             chunk.entries.append(one.entry)
-            fill(chunk, position=one.position or chunk.position)
         try:
             result = await self._host.chunks.send(chunk, len(batch))
             if result.HasField("error"):

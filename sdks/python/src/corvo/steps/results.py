@@ -1,36 +1,47 @@
-"""The values that steps return, and the codecs that convert stored JSON to a step's declared type."""
+"""The values that calls take and return, and the codecs that convert stored JSON to a declared type."""
 
 from __future__ import annotations
 
+import hashlib
 import inspect
+import json
 from collections.abc import Awaitable, Callable, Coroutine
 from dataclasses import dataclass
 from functools import lru_cache, partial
 from types import SimpleNamespace
-from typing import Any, Literal, get_args, get_origin, get_type_hints
+from typing import Any, Generic, Literal, TypeVar, Unpack, get_args, get_origin, get_type_hints
 
-from .._core.payload import Codec
-from .._jobs.job import without_outcomes
+from .._core.payload import MISSING, Codec
+from .._jobs.job import JobDefinition, without_outcomes
+from .._jobs.job_options import JobOptions
+
+In = TypeVar("In")
+
+
+class Undo(Generic[In]):
+    """The job that reverses a step if its workflow rolls back. Its handler finds the step in `job.undoing`.
+
+    Args:
+        job: A job definition, or the name of a queue.
+        payload: The undo job's payload. It is stored when the step starts, so it cannot include the step's result.
+        **options: See `JobOptions`. An undo cannot have `unique_key`, `depends_on` or `batch_id`.
+    """
+
+    def __init__(self, job: JobDefinition[In, Any] | str, payload: In = MISSING, **options: Unpack[JobOptions]) -> None:
+        self._arguments = (job, payload, options)
 
 
 @dataclass(frozen=True, slots=True)
 class Approval:
-    """The result of `job.approval`. It counts as true only if the question was approved.
+    """The result of `job.approval`, which returns only if a person has approved.
 
     Attributes:
-        approved: True if a person approved, and False after a rejection or a timeout.
-        timed_out: True if nobody answered in time.
         actor: The name of the user or API key that answered, or None.
         note: The note that came with the answer, or None.
     """
 
-    approved: bool
-    timed_out: bool = False
     actor: str | None = None
     note: str | None = None
-
-    def __bool__(self) -> bool:
-        return self.approved
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +57,18 @@ class Winner:
     kind: Literal["child", "signal", "timeout"]
     name: str | None = None
     value: Any = None
+
+
+def fingerprint(value: object) -> str:
+    """Returns the hash with which a replay notices that the input of a call has changed."""
+    text = json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False, default=_jsonable)
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
+
+
+def _jsonable(value: object) -> Any:
+    from pydantic_core import to_jsonable_python  # noqa: PLC0415 - it is slow to import
+
+    return to_jsonable_python(value, bytes_mode="base64")
 
 
 @lru_cache(maxsize=1024)

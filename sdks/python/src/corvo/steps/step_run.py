@@ -4,58 +4,64 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from typing import Any, Generic
-
-from typing_extensions import TypeVar
+from dataclasses import dataclass
+from typing import Any
 
 from corvo.v1 import step_pb2 as pb
-from corvo.v1.output_pb2 import OUTPUT_KIND_TEXT, OutputEntry
+from corvo.v1.output_pb2 import OUTPUT_KIND_LOG, OUTPUT_KIND_TEXT, OutputEntry
 
 from .._core.calls import fill
-from .._core.errors import CorvoError, Interrupted, JobCancelledError
-from .._core.threads import post
+from .._core.conversions import millis
+from .._core.errors import Interrupted
+from .._core.payload import Codec
+from .._core.threads import soon
 from .._jobs.failures import described, outcome_in
-from .._jobs.outcome import Discard, Failed, Outcome, Retry, Usage
+from .._jobs.lease import LeaseState
+from .._jobs.outcome import Discard, Failed, Outcome, Parked, RateLimited, Release, Retry, Snooze, Usage
 from .._jobs.requests import usage_report
-from .branches import current_branches
-from .context import StepContext, current_step
-from .output import data_entry, text_entries
-from .rollback import UNDO_SUFFIX, Undo
+from . import problems
+from .output import Output, data_entry, text_entries
 
-T = TypeVar("T", default=Any)
 _COUNTERS = ("input_tokens", "output_tokens", "cache_creation_tokens", "cache_read_tokens", "cost_usd")
+current_step: ContextVar[StepRun | None] = ContextVar("corvo_step", default=None)
 _subkey: ContextVar[tuple[StepRun | None, str]] = ContextVar("corvo_subkey", default=(None, ""))
+
+
+@dataclass(frozen=True, slots=True)
+class StepFunction:
+    """A step's function with its options. `on_error` turns one of its exceptions into an outcome."""
+
+    call: Callable[..., Any]
+    codec: Codec[Any]
+    timeout: float | None
+    reserve_usd: float
+    on_error: Callable[[Exception], Outcome]
+    is_blocking: bool
 
 
 class StepRun:
     """The optional argument of a step's function. You do not await its methods.
 
     Attributes:
-        name: The step's name.
+        name: The step's full name, which includes its groups, as in `prepare/money/charge`.
+        attempt: The number of this attempt of the function, starting at 1.
     """
 
-    def __init__(self, context: StepContext, name: str, timeout: float | None = None) -> None:
-        self.name = name
-        self._reserve_usd = 0.0
-        self._key = context.key_of(name)
-        self._context, self._timeout = context, timeout
+    def __init__(self, record: pb.StepRecord, function: StepFunction, lease: LeaseState, output: Output) -> None:
+        self.name, self.attempt, self._key = record.name, record.failures + 1, record.key
+        self._function, self._lease, self._output = function, lease, output
+        self._finish = pb.StepFinish(name=record.name, run=record.runs)
         self._task: asyncio.Task[Any] | None = None
-        self._stop_reason: str | None = None
-        self._has_cancelled_task = False
-        self._report = pb.StepOutcome()
-        self._is_running = True
-        self._has_streamed = self._has_swallowed_cancellation = False
+        self._timer: asyncio.TimerHandle | None = None
+        self._abort_reason: str | None = None
+        self._is_running, self._has_streamed = True, False
 
     @property
     def key(self) -> str:
-        """`<job id>/<iteration>/<name>`. A step can run more than once, so pass this value to other systems as an
-        idempotency key. It is the same in every attempt, and changes only if `from_step` or `from_start` repeats
-        the step after it has completed or may have been undone. It then has `<iteration>.<generation>`.
-        """
+        """The same text in every attempt. A function can run more than once, so pass it on as an idempotency key."""
         step, key = _subkey.get()
         return key if step is self else self._key
 
@@ -78,15 +84,15 @@ class StepRun:
         The reasons are `TIMED_OUT` (the step's `timeout` has passed) and those of `job.cancelled`. A cancellation
         of the job stops a function only with `force`.
         """
-        return self._stop_reason or self._context.lease.cancelled or self._context.interruption
+        return self._abort_reason or self._lease.cancelled
 
     def raise_if_cancelled(self) -> None:
         """Raises an exception if the function should stop. Call it regularly in a long `def` function."""
-        if self._stop_reason:
+        if self._abort_reason == "TIMED_OUT":
             raise TimeoutError(f'step "{self.name}" has run out of time')
-        if reason := self._context.lease.cancelled:
-            raise JobCancelledError(reason)
-        if self._context.interruption:
+        if self._lease.cancelled:
+            raise self._lease.error()
+        if self._abort_reason:
             raise Interrupted
 
     def write(self, text: str) -> None:
@@ -95,94 +101,92 @@ class StepRun:
         The first call replaces what the step's earlier attempts have written, even if `text` is empty.
         """
         is_only_reset = text == "" and not self._has_streamed
-        self._context.emit([OutputEntry(kind=OUTPUT_KIND_TEXT)] if is_only_reset else text_entries(text), self)
+        self._emit([OutputEntry(kind=OUTPUT_KIND_TEXT)] if is_only_reset else text_entries(text))
 
     def data(self, value: Any) -> None:
         """Adds a JSON value of up to 64 KiB to the job's output. Any other value is replaced by a warning."""
-        self._context.emit([data_entry(value)], self)
+        self._emit([data_entry(value)])
 
     def usage(self, usage: Usage) -> None:
         """Reports tokens and cost. Calls add up, and their sum replaces the step's reservation even if it fails."""
         if not self._is_running:
             raise RuntimeError(f'step "{self.name}" has finished; report its usage before its function returns')
-        total = self._report.usage
+        total = self._finish.usage
         sums = {name: getattr(total, name) + getattr(usage, name) for name in _COUNTERS}
         report = usage_report(Usage(model=usage.model, provider=usage.provider, **sums))
-        self._report.MergeFrom(pb.StepOutcome(usage=report))
+        self._finish.MergeFrom(pb.StepFinish(usage=report))
 
-    def _stop(self, reason: str) -> None:
-        """Tells the function that its time is up."""
-        self._stop_reason = reason
-        if self._task:
-            post(self._task.get_loop(), self._cancel_task, self._task)
+    def _emit(self, entries: Sequence[OutputEntry]) -> None:
+        if entries and entries[0].kind != OUTPUT_KIND_LOG:
+            fill(entries[0], reset=not self._has_streamed)
+            self._has_streamed = True
+        for entry in entries:
+            fill(entry, step=self.name)
+        self._output.append(entries)
 
-    def _cancel_task(self, task: asyncio.Task[Any]) -> None:
-        if self._is_running:
-            self._has_cancelled_task = task.cancel()
+    def _abort(self, reason: str) -> None:
+        if not self._abort_reason:
+            self._abort_reason = reason
+            if self._task:
+                soon(self._task.get_loop(), self._task.cancel, reason)
 
-    def _stopped(self) -> Outcome:
-        """Returns the outcome of a function that has failed after `_stop`, and adds it to the report."""
-        message = f'TIMED_OUT: step "{self.name}" took longer than its timeout of {self._timeout:g} s'
-        fill(self._report, error=message, error_reason="TIMED_OUT")
-        return Failed(CorvoError(message, reason="TIMED_OUT", code="aborted"))
+    def _give_up(self) -> pb.StepFinish | Parked:
+        """Returns the report of a function that has ignored its timeout."""
+        self._is_running = False
+        return self._failure(Failed("timed out"))
 
-    async def _call(self, function: Callable[..., Any], *, blocking: bool) -> Any:
-        """Returns the function's result, or the `Outcome` of its failure. Only a cancellation is raised."""
-        task = self._task = None if blocking else asyncio.current_task()
-        cancellations = task.cancelling() if task else 0
-        tokens, started_at = (current_step.set(self), current_branches.set(None)), time.monotonic()
+    async def _call(self) -> pb.StepFinish | Parked:
+        """Calls the function, and returns its report or the mistake that it has made."""
+        function = self._function
+        self._task = None if function.is_blocking else asyncio.current_task()
+        token = current_step.set(self)
         try:
-            result = function(self) if _needs_argument(function) else function()
+            self.raise_if_cancelled()
+            result = function.call(self) if _needs_argument(function.call) else function.call()
             if inspect.isawaitable(result):
-                if blocking:
-                    raise TypeError(f'step "{self.name}" has an async function, so its handler must be `async def`')
+                if function.is_blocking:
+                    return problems.invalid(self.name, "its function is async, so its handler must be `async def`")
                 result = await result
-        except JobCancelledError as error:  # `on_error` must not override a cancellation.
-            result = Failed(error)
-        except Exception as error:  # noqa: BLE001 - whatever the function raises fails the step
-            rules = () if self._stop_reason else self._context.on_error
-            result = outcome_in(error) or self._context.outcome_of(error, rules)
-        except asyncio.CancelledError as error:
-            if not (task and self._has_cancelled_task and task.cancelling() == cancellations + 1):
-                raise
-            result = Failed(error)
-        except (KeyboardInterrupt, GeneratorExit):
+        except Exception as error:  # noqa: BLE001 - whatever the function raises fails its attempt
+            result = outcome_in(error) or (Failed(error) if self.cancelled else function.on_error(error))
+        except GeneratorExit:
             raise
-        except BaseException as error:  # noqa: BLE001 - for example `SystemExit`
+        except BaseException as error:  # noqa: BLE001 - a cancellation, or `SystemExit`
             result = Failed(error)
         finally:
             self._is_running = False
-            fill(self._report, duration_ms=round((time.monotonic() - started_at) * 1000))
-            if task and self._has_cancelled_task:
-                task.uncancel()
             with suppress(ValueError):  # The garbage collector closes a stuck function in another context.
-                current_step.reset(tokens[0])
-                current_branches.reset(tokens[1])
-        self._has_swallowed_cancellation = task is not None and task.cancelling() > cancellations
-        if self._stop_reason and isinstance(result, (Failed, Retry, Discard)):
-            return self._stopped()
-        if isinstance(result, Outcome):
-            fill(self._report, error=described(result)[0] or "the step failed")
-        return result
+                current_step.reset(token)
+        return self._failure(result) if isinstance(result, Outcome) else self._success(result)
 
+    def _report(self, **fields: Any) -> pb.StepFinish:
+        finish = pb.StepFinish(**fields)
+        finish.MergeFrom(self._finish)
+        return finish
 
-class UndoRun(StepRun, Generic[T]):
-    """The optional argument of an undo, typed as `UndoRun[Result]`. Its `key` is the undo's own idempotency key.
+    def _success(self, result: Any) -> pb.StepFinish | Parked:
+        codec = self._function.codec
+        try:
+            text = codec.encode(result)
+            codec.verify(result, text)
+        except Exception as error:  # noqa: BLE001 - a serializer or a validator can raise anything
+            return problems.invalid(self.name, f"its function returned a value that cannot be stored: {error}")
+        return self._report(result_json=text)
 
-    Attributes:
-        original_key: The idempotency key of the step to undo.
-        completed: False if that step has failed or was interrupted, so that its action may or may not have happened.
-        result: The step's result, or None unless it has completed.
-        child_id, payload: The child's job ID and payload, or None if the step is a function.
-    """
-
-    def __init__(self, context: StepContext, record: pb.StepRecord, undo: Undo, result: T | None) -> None:
-        super().__init__(context, record.name + UNDO_SUFFIX, undo.timeout)
-        self.original_key = record.undo_key
-        self.completed = record.state == pb.STEP_STATE_COMPLETED
-        self.result = result
-        self.child_id = record.child_job_id or None
-        self.payload = undo.payload
+    def _failure(self, outcome: Outcome) -> pb.StepFinish | Parked:
+        if isinstance(outcome, (Snooze, Release)):
+            pause = outcome.pause if isinstance(outcome, RateLimited) else getattr(outcome, "delay", 0)
+            return self._report(retry_after_ms=millis("delay", pause))
+        if not isinstance(outcome, (Failed, Retry, Discard)):
+            problem = f"its function raised corvo.{type(outcome).__name__}, which only the handler itself can raise"
+            return problems.invalid(self.name, problem)
+        error = described(outcome)[0] or "the step failed"
+        if isinstance(outcome, Failed) and self._abort_reason == "TIMED_OUT":
+            error = f'TIMED_OUT: step "{self.name}" took longer than its timeout of {self._function.timeout:g} s'
+        elif isinstance(outcome, Failed) and self._lease.cancelled:
+            error = str(self._lease.error())
+        after = millis("after", outcome.after) if isinstance(outcome, Retry) and outcome.after is not None else None
+        return self._report(error=error, discard=isinstance(outcome, Discard), retry_after_ms=after)
 
 
 def _needs_argument(function: Callable[..., Any]) -> bool:

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from copy import copy
 from datetime import datetime
-from typing import Any, Generic, Unpack, overload
+from typing import Any, Generic, Self, Unpack, overload
 
 from .._core.conversions import Duration
 from .._core.payload import MISSING
 from .._core.threads import run
 from .._jobs.job import JobDefinition
 from .._jobs.job_options import JobOptions
-from .calls import Child, Default, In, StepFunction, Steps, T, UndoFunction
+from .calls import Child, Default, Function, In, Steps, T
 from .context import StepContext
-from .results import Approval, Winner
+from .results import Approval, Undo, Winner
+from .turns import Branch
 
 
 class BlockingSteps(Steps):
@@ -21,12 +23,17 @@ class BlockingSteps(Steps):
 
     _blocking = True
 
-    def __init__(self, context: StepContext) -> None:
-        self._context = context
+    def __init__(self, job: SyncSteps) -> None:
+        self._job, self._context, self._own_branch = job, job._context, job._own_branch
+
+    def _for_branch(self, branch: Branch) -> Any:
+        job: Any = copy(self._job)
+        job._own_branch = branch
+        return job
 
 
 class SyncChild(Generic[T]):
-    """A child job that a `def` handler has enqueued. `id` is its job ID, and `name` is the name of its step."""
+    """A child job that a `def` handler has enqueued. `id` is its job ID, and `name` is the one given to `start`."""
 
     def __init__(self, child: Child[T]) -> None:
         self.id, self.name, self._child = child.id, child.name, child
@@ -41,22 +48,23 @@ class SyncSteps:
 
     __slots__ = ()
     _context: StepContext
+    _own_branch: Branch | None
 
     @property
     def _steps(self) -> Steps:
-        return BlockingSteps(self._context)
+        return BlockingSteps(self)
 
     def step(
         self,
         name: str,
-        function: StepFunction[T],
+        function: Function[T],
         *,
         returns: Any = MISSING,
         reserve_usd: float = 0,
         max_attempts: int | None = None,
         timeout: Duration | None = None,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
+        undo: Undo[Any] | None = None,
+        irreversible: bool = False,
     ) -> T:
         """Runs a function on this thread and stores its result, or returns the stored result. See `Job.step`.
 
@@ -70,10 +78,22 @@ class SyncSteps:
                 reserve_usd=reserve_usd,
                 max_attempts=max_attempts,
                 timeout=timeout,
-                uncancellable=uncancellable,
                 undo=undo,
+                irreversible=irreversible,
             )
         )
+
+    def all(self, name: str, branches: Mapping[str, Callable[[Self], T]]) -> dict[str, T]:
+        """Runs functions as parallel branches, each in a new thread, and returns their results. See `Job.all`."""
+        codes: Any = branches
+        return run(self._steps.all(name, codes))
+
+    def map(
+        self, name: str, items: Iterable[In], function: Callable[[In, Self], T], *, concurrency: int | None = None
+    ) -> list[T]:
+        """Runs `function(item, job)` as one branch for each item, each in a new thread. See `Job.map`."""
+        code: Any = function
+        return run(self._steps.map(name, items, code, concurrency=concurrency))
 
     def sleep(self, name: str, duration: Duration) -> None:
         """Waits for a duration, which counts from the first time that the job reached this step."""
@@ -120,7 +140,7 @@ class SyncSteps:
         return run(self._steps.wait_for(name, returns, signal=signal, timeout=timeout, default=default))
 
     def approval(self, name: str, question: str, *, timeout: Duration | None = None) -> Approval:
-        """Asks a person, and returns the answer. See `Job.approval`."""
+        """Asks a person, and returns if they approve. See `Job.approval`."""
         return run(self._steps.approval(name, question, timeout=timeout))
 
     def start(
@@ -130,26 +150,10 @@ class SyncSteps:
         payload: In,
         *,
         detached: bool = False,
-        payload_may_vary: bool = False,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> SyncChild[T]:
         """Enqueues a child job exactly once, and returns without waiting for it. See `Job.start`."""
-        return SyncChild(
-            run(
-                self._steps.start(
-                    name,
-                    job,
-                    payload,
-                    detached=detached,
-                    payload_may_vary=payload_may_vary,
-                    uncancellable=uncancellable,
-                    undo=undo,
-                    **options,
-                )
-            )
-        )
+        return SyncChild(run(self._steps.start(name, job, payload, detached=detached, **options)))
 
     def call(
         self,
@@ -158,24 +162,10 @@ class SyncSteps:
         payload: In,
         *,
         detached: bool = False,
-        payload_may_vary: bool = False,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> T:
         """Enqueues a child job like `start`, and returns its result. Raises `StepFailed` if it does not complete."""
-        return run(
-            self._steps.call(
-                name,
-                job,
-                payload,
-                detached=detached,
-                payload_may_vary=payload_may_vary,
-                uncancellable=uncancellable,
-                undo=undo,
-                **options,
-            )
-        )
+        return run(self._steps.call(name, job, payload, detached=detached, **options))
 
     def call_all(
         self,
@@ -184,24 +174,10 @@ class SyncSteps:
         payloads: Iterable[In],
         *,
         detached: bool = False,
-        payload_may_vary: bool = False,
-        uncancellable: bool = False,
-        undo: UndoFunction | None = None,
         **options: Unpack[JobOptions],
     ) -> list[T]:
         """Runs one child job for each payload, and returns their results. See `Job.call_all`."""
-        return run(
-            self._steps.call_all(
-                name,
-                job,
-                payloads,
-                detached=detached,
-                payload_may_vary=payload_may_vary,
-                uncancellable=uncancellable,
-                undo=undo,
-                **options,
-            )
-        )
+        return run(self._steps.call_all(name, job, payloads, detached=detached, **options))
 
     def first(
         self,
