@@ -162,7 +162,7 @@ func TestWorkShowsChargesPausesAndTimeLimits(t *testing.T) {
 		}
 		return fmt.Errorf("429: %w", corvo.RateLimited(job.Flow.Group, time.Duration(job.Payload.Tokens-1)*time.Second))
 	})
-	corvo.Handle(worker, func(ctx context.Context, _ *corvo.Job[timed]) error { <-ctx.Done(); return nil })
+	corvo.Handle(worker, func(ctx context.Context, _ *corvo.Job[timed]) error { <-ctx.Done(); return ctx.Err() })
 
 	done := corvotest.Work(t, worker, summary{"tokens", 31})
 	ExpectEqual(t, []any{done.Outcome, done.Limit, done.Delay, done.Charges},

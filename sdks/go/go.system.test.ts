@@ -1,11 +1,9 @@
-import { execFile, spawn, spawnSync } from "node:child_process";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { spawn, spawnSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 import { expect, it } from "vitest";
-import { createAppKey, withAuthentication } from "../../conformance/docs/keys.js";
-import { serveInRealTime, temporaryDirectory } from "../../server/test/harness.js";
+import { temporaryDirectory } from "../../server/test/harness.js";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
@@ -43,17 +41,16 @@ ${block("Schedules")}${block("Administration")}${block("Connections")}${block("W
 worker.Use(corvootel.Middleware())
 }
 func askModel(context.Context, Summarize) (tokens, status int) { return 0, 200 }
-${[...flow].map(([, code]) => code).join("")}`;
+var charge, ship func(context.Context, *corvo.StepRun) (string, error)
+${block("Durable steps")}${[...flow].map(([, code]) => code).join("")}`;
 }
 
 it.skipIf(skipped)(
-  "the programs of the README compile in a module that requires the SDK, and the one with steps runs",
+  "the programs of the README compile in a module that requires the SDK",
   async () => {
     const folder = temporaryDirectory();
     const readme = readFileSync(`${root}sdks/go/README.md`, "utf8");
-    const [[, first], [, steps]] = readme.matchAll(/```go\n(package main.*?)```/gs);
-    mkdirSync(join(folder, "steps"));
-    writeFileSync(join(folder, "steps/main.go"), steps);
+    const [, first] = /```go\n(package main.*?)```/s.exec(readme)!;
     writeFileSync(join(folder, "main.go"), first);
     writeFileSync(join(folder, "calls.go"), otherCalls());
     const modules = { "": "sdks/go", "/gen": "gen", "/corvootel": "sdks/go/corvootel" };
@@ -64,12 +61,6 @@ it.skipIf(skipped)(
     await go(folder, "mod", "edit", ...replacements);
     await go(folder, "mod", "tidy");
     await go(folder, "vet", ".");
-    await go(folder, "build", "-o", "article", "./steps");
-    const { url } = await serveInRealTime(withAuthentication);
-    const section = /## Durable steps.*?\n## /s.exec(readme)![0];
-    const env = { CORVO_SERVER: url, CORVO_API_KEY: await createAppKey(url, section) };
-    const { stdout } = await promisify(execFile)(join(folder, "article"), { env, timeout: 60_000 });
-    expect(stdout).toBe('On crows\n["de: On crows","fr: On crows"]\n');
   },
   900_000,
 );

@@ -14,7 +14,7 @@ import (
 func TestTheInnerOutcomeWins(t *testing.T) {
 	broken := errors.New("broken")
 	for _, inner := range []error{
-		Discard(broken), Cancel("no"), Snooze(time.Hour), RetryAfter(time.Hour, broken), Release(), ErrSuspended, &StepError{},
+		Discard(broken), Cancel("no"), Snooze(time.Hour), RetryAfter(time.Hour, broken), Release(), ErrInterrupted,
 	} {
 		wrapped, wanted := fmt.Errorf("handler: %w", inner), outcomeOf(inner)
 		for _, outer := range []error{RetryAfter(time.Second, wrapped), Discard(wrapped)} {
@@ -40,7 +40,7 @@ func TestOnlyTheHandlerChoosesAnOutcomeAfterAShutdown(t *testing.T) {
 					return func(ctx context.Context, d *Delivery) error { return Discard(next(ctx, d)) }
 				})
 			}
-			d := &Delivery{MaxAttempts: 3, lostBy: shuttingDown(), handler: &handler{
+			d := &Delivery{MaxAttempts: 3, stoppedBy: shuttingDown(), handler: &handler{
 				do:      func(context.Context, *Delivery) error { return returned },
 				onError: Discard,
 			}}
@@ -53,7 +53,7 @@ func TestOnlyTheHandlerChoosesAnOutcomeAfterAShutdown(t *testing.T) {
 
 func TestANilErrorNeitherRepeatsNorCompletesAJob(t *testing.T) {
 	for _, err := range []error{RetryAfter(time.Second, nil), Discard(nil), errors.Join(RetryAfter(0, nil))} {
-		if o := outcomeOf(err); o.kind != outcomeDiscard || !strings.Contains(o.Error(), "nil error") {
+		if o := outcomeOf(err); o.kind != outcomeBroken || !strings.Contains(o.Error(), "nil error") {
 			t.Errorf("the outcome is %s: %v", o.kind, o)
 		}
 	}
@@ -61,9 +61,8 @@ func TestANilErrorNeitherRepeatsNorCompletesAJob(t *testing.T) {
 
 func TestOnlyATimeLimitExceedsTheContextsDeadline(t *testing.T) {
 	for reason, wanted := range map[*Error]error{
-		handlerTimeout(time.Second):                      context.DeadlineExceeded,
-		(&Delivery{TimeLimit: time.Second}).lossReason(): context.DeadlineExceeded,
-		leaseLost(): context.Canceled,
+		timeoutError("the handler", time.Second): context.DeadlineExceeded,
+		leaseLost():                              context.Canceled,
 	} {
 		var got, cause error
 		w := NewWorker(new(Client))

@@ -21,7 +21,6 @@ func TestAPanicBesideTheHandlerFailsOnlyTheAttempt(t *testing.T) {
 		onEvent    func(corvo.WorkerEvent)
 	}{
 		"checkpoint": {returned: corvo.Continue(corvo.Iteration{Checkpoint: panicsInJSON{}})},
-		"result":     {returned: corvo.Hold("why", corvo.Iteration{Result: panicsInJSON{}})},
 		"middleware": {middleware: func(corvo.HandlerFunc) corvo.HandlerFunc { panic("boom") }},
 		"listener":   {returned: errors.New("boom"), onEvent: func(corvo.WorkerEvent) { panic("in the listener") }},
 	} {

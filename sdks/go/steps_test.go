@@ -1,16 +1,15 @@
 package corvo_test
 
-// These tests cover what durable steps do when a worker stops or loses its job. The conformance cases cover the main paths.
+// These tests cover what is special about steps in Go: contexts, goroutines, panics and errors that are ignored or joined.
+// The conformance cases cover the rules that all SDKs share.
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
+	"runtime"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,154 +18,173 @@ import (
 	. "corvo.dev/corvo/internal/servertest/sdktest"
 )
 
-// startFlow runs a worker for one job that has a single attempt, and returns the job's ID and the worker's events.
-func startFlow(
-	t *testing.T, client *corvo.Client, handler func(context.Context) error, options ...corvo.WorkerOption,
-) (id string, events chan corvo.WorkerEventType, stop func()) {
-	queue := QueueName(t)
-	events = make(chan corvo.WorkerEventType, 100)
-	worker := corvo.NewWorker(client, append(options, corvo.WithOnEvent(func(e corvo.WorkerEvent) {
-		if e.Type != corvo.EventStarted && e.Type != corvo.EventConnectionLost {
-			events <- e.Type
+type workflow = func(ctx context.Context, job *corvo.Job[any]) error
+
+// runWorkflow runs a job that has a single attempt, and returns it when it has finished or is parked.
+func runWorkflow(t *testing.T, client *corvo.Client, handler workflow) *corvo.JobInfo {
+	t.Helper()
+	queue, ended := QueueName(t), make(chan bool, 1)
+	worker := corvo.NewWorker(client, corvo.WithOnEvent(func(e corvo.WorkerEvent) {
+		if e.Type == corvo.EventAcked || e.Type == corvo.EventFailed {
+			ended <- true
 		}
-	}))...)
-	corvo.HandleQueue(worker, queue, func(ctx context.Context, _ *corvo.Job[any]) error { return handler(ctx) })
-	job, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
+	}))
+	corvo.HandleQueue(worker, queue, handler)
+	added, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
 	Must(t, err)
-	return job.ID, events, Start(t, worker)
+	defer Start(t, worker)()
+	Receive(t, ended)
+	job, err := client.Job(Within(t), added.ID)
+	Must(t, err)
+	return job
 }
 
-func runStep(ctx context.Context, name string, do func(context.Context) error) error {
-	_, err := corvo.Step(ctx, name, func(ctx context.Context, _ *corvo.StepRun) (int, error) { return 1, do(ctx) })
+func runStep(ctx context.Context, name string, do func() error, options ...corvo.StepOption) error {
+	_, err := corvo.Step(ctx, name, func(context.Context, *corvo.StepRun) (int, error) { return 1, do() }, options...)
 	return err
 }
 
-func expectJob(t *testing.T, client *corvo.Client, id string, state corvo.JobState, steps int) {
-	t.Helper()
-	if job, err := client.Job(Within(t), id); err != nil || job.State != state || job.StepCount != steps {
-		t.Fatalf("want a %s job with %d steps, got %+v, %v", state, steps, job, err)
-	}
-}
+func succeed() error { return nil }
 
-func TestAStepCancelsItsJobAtAShutdownBesideACutOffStep(t *testing.T) {
-	client, _ := Connect(t)
-	started, cutOff := make(chan struct{}, 2), make(chan struct{})
-	id, _, stop := startFlow(t, client, func(ctx context.Context) error {
-		go func() {
-			_ = runStep(ctx, "a", func(ctx context.Context) error {
-				defer close(cutOff)
-				started <- struct{}{}
-				<-ctx.Done()
-				return ctx.Err()
+func TestHowAWorkflowEnds(t *testing.T) {
+	type key struct{}
+	broken, undo := errors.New("broken"), corvo.WithUndo(corvo.To("undos-that-nobody-serves", nil))
+	inBranch := func(do func() error) workflow {
+		return func(ctx context.Context, _ *corvo.Job[any]) error {
+			return corvo.All(ctx, "g", corvo.Branches{
+				"a": func(ctx context.Context) error { return errors.Join(runStep(ctx, "s", succeed), do()) },
+				"b": func(ctx context.Context) error { return runStep(ctx, "s", succeed) },
 			})
-		}()
-		return runStep(ctx, "b", func(context.Context) error {
-			started <- struct{}{}
-			<-cutOff
-			time.Sleep(20 * time.Millisecond) // either order must pass, and this makes the harder one likely
-			return corvo.Cancel("no longer needed")
-		})
-	}, corvo.WithShutdownTimeout(time.Millisecond))
-	Receive(t, started)
-	Receive(t, started)
-	stop()
-	expectJob(t, client, id, corvo.StateCancelled, 2)
-}
-
-func TestAStepWithOneAttemptSnoozesAfterACancelledStep(t *testing.T) {
-	client, _ := Connect(t)
-	var starts, charges atomic.Int32
-	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
-		race, cancel := context.WithCancel(ctx)
-		defer cancel()
-		if starts.Load() > 0 {
-			cancel()
 		}
-		_ = runStep(race, "slow", func(ctx context.Context) error { starts.Add(1); cancel(); return ctx.Err() })
-		return runStep(ctx, "charge", func(context.Context) error {
-			if charges.Add(1) == 1 {
-				return corvo.Snooze(time.Millisecond)
+	}
+	inFunction := func(do func() error) workflow {
+		return func(ctx context.Context, _ *corvo.Job[any]) error { return runStep(ctx, "s", do) }
+	}
+	panics, exits := func() error { panic("boom") }, func() error { runtime.Goexit(); return nil }
+	for name, c := range map[string]struct {
+		state   corvo.JobState
+		error   string
+		handler workflow
+	}{
+		"a branch panics":         {corvo.StateParked, "panic: boom", inBranch(panics)},
+		"a branch exits":          {corvo.StateParked, "Goexit", inBranch(exits)},
+		"a function panics":       {corvo.StateDead, "panic: boom", inFunction(panics)},
+		"a function exits":        {corvo.StateDead, "Goexit", inFunction(exits)},
+		"a function discards nil": {corvo.StateParked, "INVALID_STEP", inFunction(func() error { return corvo.Discard(nil) })},
+		"the context has a value": {corvo.StateCompleted, "", func(ctx context.Context, _ *corvo.Job[any]) error {
+			_, err := corvo.Step(context.WithValue(ctx, key{}, 7), "s", func(ctx context.Context, _ *corvo.StepRun) (int, error) {
+				return ctx.Value(key{}).(int), nil
+			})
+			return err
+		}},
+		"the context has a deadline": {corvo.StateParked, "WithStepTimeout", func(ctx context.Context, _ *corvo.Job[any]) error {
+			ctx, cancel := context.WithTimeout(ctx, time.Hour)
+			defer cancel()
+			return runStep(ctx, "s", succeed)
+		}},
+		"the context is cancelled": {corvo.StateParked, "CALL_NOT_AWAITED", func(ctx context.Context, _ *corvo.Job[any]) error {
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			_, err := corvo.Step(ctx, "s", func(ctx context.Context, _ *corvo.StepRun) (int, error) {
+				cancel()
+				<-ctx.Done()
+				return 0, ctx.Err()
+			})
+			return err
+		}},
+		"a mistake is ignored": {corvo.StateParked, "DUPLICATE_STEP", func(ctx context.Context, job *corvo.Job[any]) error {
+			_, _ = runStep(ctx, "s", succeed), runStep(ctx, "s", succeed)
+			_, _ = job.Commit(context.WithoutCancel(ctx), corvo.Commit{})
+			return nil
+		}},
+		"a loop ignores every error": {corvo.StateParked, "DUPLICATE_STEP", func(ctx context.Context, _ *corvo.Job[any]) error {
+			for {
+				_ = runStep(ctx, "s", succeed)
 			}
-			return nil
+		}},
+		"a decision is joined with an outage": {corvo.StateRollingBack, "broken", func(ctx context.Context, _ *corvo.Job[any]) error {
+			outage := runStep(ctx, "a", func() error { return broken }, undo)
+			return errors.Join(outage, runStep(ctx, "b", func() error { return corvo.Discard(broken) }))
+		}},
+		"an outage is given up": {corvo.StateRollingBack, "broken", func(ctx context.Context, _ *corvo.Job[any]) error {
+			return corvo.Discard(runStep(ctx, "a", func() error { return broken }, undo))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			client, _ := Connect(t)
+			job := runWorkflow(t, client, c.handler)
+			if job.State != c.state || !strings.Contains(fmt.Sprint(job.Errors), c.error) {
+				t.Errorf("the job is %s with the errors %v", job.State, job.Errors)
+			}
 		})
-	})
-	Receive(t, events)
-	Receive(t, events)
-	expectJob(t, client, id, corvo.StateCompleted, 2)
-	if starts.Load() != 1 {
-		t.Fatalf("the cancelled function started %d times", starts.Load())
 	}
 }
 
-func TestAnInterruptedStepsOwnErrorIsNotRecorded(t *testing.T) {
-	for _, state := range []corvo.JobState{corvo.StatePending, corvo.StateCancelled} {
-		client, _ := Connect(t)
-		started, later := make(chan struct{}), make(chan error, 1)
-		id, _, stop := startFlow(t, client, func(ctx context.Context) error {
-			_ = runStep(ctx, "a", func(ctx context.Context) error { close(started); <-ctx.Done(); return ctx.Err() })
-			later <- runStep(ctx, "b", func(context.Context) error { return nil })
-			return nil
-		}, corvo.WithShutdownTimeout(time.Millisecond))
-		Receive(t, started)
-		want := corvo.Shutdown
-		if state == corvo.StateCancelled {
-			_, err := client.Cancel(Within(t), id, corvo.WithForce())
-			Must(t, err)
-			want = corvo.LeaseLost
-		} else {
-			stop()
-		}
-		if err := Receive(t, later); !errors.Is(err, want) {
-			t.Fatal(err)
-		}
-		expectJob(t, client, id, state, 1)
-		// The job has a single attempt, so the server fails the step at a shutdown.
-		steps, err := client.Steps(Within(t), id)
-		Must(t, err)
-		if step := steps.Steps[0]; (step.Failures == 1) != (want == corvo.Shutdown) || (step.ErrorReason == "INTERRUPTED") != (want == corvo.Shutdown) {
-			t.Fatalf("%+v", step)
-		}
-	}
+func TestAHandlerThatIgnoresAnInterruptionDoesNotGetPastItsWait(t *testing.T) {
+	client, _ := Connect(t)
+	var runs atomic.Int32
+	job := runWorkflow(t, client, func(ctx context.Context, job *corvo.Job[any]) error {
+		slept := corvo.Sleep(ctx, "wait", 200*time.Millisecond)
+		_ = runStep(ctx, "after", func() error { runs.Add(1); return nil })
+		return job.SetResult(slept == nil)
+	})
+	ExpectEqual(t, []any{job.State, string(job.Result), runs.Load()}, []any{corvo.StateCompleted, "true", int32(1)})
 }
 
 func TestAJobSuspendsEvenIfItsHandlerNeverReturns(t *testing.T) {
-	client, _ := Connect(t)
-	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
+	client, queue := Connect(t)
+	var events Counts
+	worker := corvo.NewWorker(client, events.Option(), corvo.WithStuckGrace(time.Millisecond))
+	corvo.HandleQueue(worker, queue, func(ctx context.Context, _ *corvo.Job[any]) error {
 		_ = corvo.Sleep(ctx, "a", time.Hour)
-		<-ctx.Done()
+		<-t.Context().Done()
 		return nil
-	}, corvo.WithStuckGrace(time.Millisecond))
-	for Receive(t, events) != corvo.EventSuspended {
-	}
-	expectJob(t, client, id, corvo.StateScheduled, 1)
+	})
+	Start(t, worker)
+	id := AddJob(t, client, queue)
+	events.Reach(t, corvo.EventStuck, 1)
+	job, err := client.Job(Within(t), id)
+	Must(t, err)
+	ExpectEqual(t, job.State, corvo.StateWaiting)
 }
 
-func TestAHeartbeatWakesAWaitWhileAnotherStepRuns(t *testing.T) {
+func TestACommitComesAfterTheResultOfTheStepBeforeIt(t *testing.T) {
 	client, _ := Connect(t)
-	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
-		started, received := make(chan struct{}), make(chan error)
-		go func() { <-started; _, _, err := corvo.WaitFor[bool](ctx, "go", time.Hour); received <- err }()
-		return runStep(ctx, "long", func(context.Context) error { close(started); return <-received })
-	}, corvo.WithLease(6*time.Second))
-	for steps := 0; steps < 2; time.Sleep(10 * time.Millisecond) { // the wait is recorded without an event
-		job, err := client.Job(Within(t), id)
-		Must(t, err)
-		steps = job.StepCount
-	}
-	Must(t, client.Signal(Within(t), id, "go", true))
-	Receive(t, events)
-	expectJob(t, client, id, corvo.StateCompleted, 2)
+	job := runWorkflow(t, client, func(ctx context.Context, job *corvo.Job[any]) error {
+		Must(t, runStep(ctx, "s", succeed))
+		_, err := job.Commit(ctx, corvo.Commit{})
+		return err
+	})
+	recorded, err := client.Steps(Within(t), job.ID)
+	Must(t, err)
+	ExpectEqual(t, recorded.Steps[0].State, corvo.StepStateCompleted)
 }
 
-func TestASleepBesideARunningStepContinuesWithoutAHeartbeat(t *testing.T) {
-	client, _ := Connect(t)
-	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
-		started, slept := make(chan struct{}), make(chan error)
-		go func() { <-started; slept <- corvo.Sleep(ctx, "short", 50*time.Millisecond) }()
-		return runStep(ctx, "long", func(context.Context) error { close(started); return <-slept })
-	}, corvo.WithLease(24*time.Hour))
-	Receive(t, events)
-	expectJob(t, client, id, corvo.StateCompleted, 2)
+// updateCounter counts the requests to WriteSteps.
+type updateCounter struct{ atomic.Int32 }
+
+func (c *updateCounter) RoundTrip(request *http.Request) (*http.Response, error) {
+	if strings.HasSuffix(request.URL.Path, "/WriteSteps") {
+		c.Add(1)
+	}
+	return http.DefaultTransport.RoundTrip(request)
+}
+
+// A busy machine can make the handler so slow that a result is sent alone, so one of several jobs is enough.
+func TestTenStepsCostElevenRoundTrips(t *testing.T) {
+	t.Cleanup(http.DefaultClient.CloseIdleConnections)
+	updates := new(updateCounter)
+	client, _ := Connect(t, corvo.WithRoundTripper(updates), corvo.WithTransport(corvo.TransportHTTP1))
+	for tries := 0; tries < 5 && updates.Load() != 11; tries++ {
+		updates.Store(0)
+		runWorkflow(t, client, func(ctx context.Context, _ *corvo.Job[any]) (err error) {
+			for i := 0; i < 10 && err == nil; i++ {
+				err = runStep(ctx, fmt.Sprint(i), succeed)
+			}
+			return err
+		})
+	}
+	ExpectEqual(t, updates.Load(), int32(11))
 }
 
 // lossyTransport loses every other response to WriteSteps and AppendOutput.
@@ -181,113 +199,48 @@ func (l *lossyTransport) RoundTrip(request *http.Request) (*http.Response, error
 	return response, err
 }
 
-func TestParallelStepsCountOnceWhenResponsesAreLost(t *testing.T) {
-	const steps = 200
+// The steps fill several updates, and their records several pages.
+func TestManyParallelStepsCountOnceWhenResponsesAreLost(t *testing.T) {
+	const steps = 1_100
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
 	client, _ := Connect(t, corvo.WithRoundTripper(new(lossyTransport)), corvo.WithTransport(corvo.TransportHTTP1))
-	id, _, _ := startFlow(t, client, func(ctx context.Context) (err error) {
-		errs := make(chan error)
-		for i := range steps {
-			go func() {
-				_, err := corvo.Step(ctx, fmt.Sprint(i), func(_ context.Context, step *corvo.StepRun) (int, error) {
-					step.Write("x")
-					step.Usage(corvo.Usage{CostUSD: 1})
-					return i, nil
-				})
-				errs <- err
-			}()
-		}
-		for range steps {
-			err = errors.Join(err, <-errs)
-		}
-		return errors.Join(err, corvo.Sleep(ctx, "replay", 300*time.Millisecond))
+	job := runWorkflow(t, client, func(ctx context.Context, job *corvo.Job[any]) error {
+		bytes := 0 // has no lock, because the branches take turns
+		_, err := corvo.Map(ctx, "all", make([]int, steps), 0, func(ctx context.Context, _ int) (any, error) {
+			text, err := corvo.Step(ctx, "s", func(_ context.Context, step *corvo.StepRun) (string, error) {
+				step.Write("x")
+				step.Usage(corvo.Usage{CostUSD: 1})
+				return strings.Repeat("x", 5_000), nil
+			})
+			bytes += len(text)
+			return nil, err
+		})
+		return errors.Join(err, corvo.Sleep(ctx, "replay", 300*time.Millisecond), job.SetResult(bytes/5_000))
 	})
 	text := ""
-	for entry, err := range client.Output(Within(t), id) {
+	for entry, err := range client.Output(Within(t), job.ID) {
 		Must(t, err)
 		text += entry.Text
 	}
-	expectJob(t, client, id, corvo.StateCompleted, steps+1)
-	if job, _ := client.Job(Within(t), id); len(text) != steps || job.CostUSD != steps {
-		t.Fatalf("the steps wrote %d times and cost $%v", len(text), job.CostUSD)
-	}
+	ExpectEqual(t, []any{string(job.Result), len(text), job.CostUSD}, []any{fmt.Sprint(steps), steps, float64(steps)})
 }
 
-// nameCounter counts how often the requests to WriteSteps contain a step's name.
-type nameCounter struct {
-	name  string
-	count atomic.Int32
-}
-
-func (c *nameCounter) RoundTrip(request *http.Request) (*http.Response, error) {
-	if strings.HasSuffix(request.URL.Path, "/WriteSteps") {
-		body, _ := io.ReadAll(request.Body)
-		c.count.Add(int32(bytes.Count(body, []byte(c.name))))
-		request.Body = io.NopCloser(bytes.NewReader(body))
-	}
-	return http.DefaultTransport.RoundTrip(request)
-}
-
-func TestParallelStepsReportAHandledFailureOnce(t *testing.T) {
-	t.Cleanup(http.DefaultClient.CloseIdleConnections)
-	counter := &nameCounter{name: "booking"}
-	client, _ := Connect(t, corvo.WithRoundTripper(counter), corvo.WithTransport(corvo.TransportHTTP1))
-	_, events, _ := startFlow(t, client, func(ctx context.Context) error {
-		_ = runStep(ctx, "booking", func(context.Context) error { return errors.New("sold out") })
-		var undone sync.WaitGroup
-		for i := range 10 {
-			undone.Add(1)
-			go func() {
-				defer undone.Done()
-				_ = runStep(ctx, fmt.Sprint(i), func(context.Context) error { return nil })
-			}()
-		}
-		undone.Wait()
-		return nil
-	})
-	if Receive(t, events); counter.count.Load() != 3 {
-		t.Fatalf("want one write each for the beginning, the failure and its handling, got %d", counter.count.Load())
-	}
-}
-
-func TestAGoroutineThatOutlivesASuspendedHandlerWakesTheJob(t *testing.T) {
+func TestOnlyAStepsFirstEmptyTextIsWrittenAsAReset(t *testing.T) {
 	client, _ := Connect(t)
-	suspended, sent := make(chan struct{}), make(chan struct{})
-	_, events, _ := startFlow(t, client, func(ctx context.Context) error {
-		go func() {
-			select {
-			case <-suspended:
-				_ = runStep(ctx, "send", func(context.Context) error { close(sent); return nil })
-			case <-ctx.Done():
-			}
-		}()
-		return corvo.Sleep(ctx, "reply", time.Hour)
+	job := runWorkflow(t, client, func(ctx context.Context, job *corvo.Job[any]) error {
+		job.Write("")
+		_, err := corvo.Step(ctx, "a", func(_ context.Context, step *corvo.StepRun) (any, error) {
+			step.Write("")
+			step.Log().Info("between")
+			step.Write("")
+			return nil, nil
+		})
+		return err
 	})
-	for Receive(t, events) != corvo.EventSuspended {
+	got := ""
+	for entry, err := range client.Output(Within(t), job.ID) {
+		Must(t, err)
+		got += fmt.Sprintf("%s|%s|%t ", entry.Kind, entry.Step, entry.Reset)
 	}
-	close(suspended)
-	Receive(t, sent)
-}
-
-func TestAJobThatHasToWaitForItsChildrenCountsAsSuspended(t *testing.T) {
-	client, _ := Connect(t)
-	child := QueueName(t) + "-child"
-	started, cancelled := make(chan struct{}), make(chan struct{})
-	id, events, _ := startFlow(t, client, func(ctx context.Context) error {
-		_, _ = corvo.Start[any](ctx, "flight", corvo.To(child, nil), corvo.WithUncancellableChild())
-		close(started)
-		<-cancelled
-		_ = corvo.Sleep(ctx, "hold", time.Hour)
-		return runStep(ctx, "undo", func(context.Context) error { return nil })
-	})
-	Receive(t, started)
-	_, err := client.Cancel(context.Background(), id)
-	close(cancelled)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if event := Receive(t, events); event != corvo.EventSuspended {
-		t.Fatal(event)
-	}
-	expectJob(t, client, id, corvo.StateScheduled, 2)
+	ExpectEqual(t, got, "text|a|true log|a|false end||false ")
 }

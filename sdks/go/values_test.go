@@ -199,7 +199,7 @@ func TestInvalidArgumentsAreRejectedByName(t *testing.T) {
 	}
 }
 
-func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
+func TestAJobCompletesWithoutAResultThatTheServerRejects(t *testing.T) {
 	client, queue := Connect(t)
 	worker := corvo.NewWorker(client)
 	corvo.HandleQueue(worker, queue, func(_ context.Context, job *corvo.Job[any]) error {
@@ -213,7 +213,7 @@ func TestAResultThatTheServerRejectsIsNotRetried(t *testing.T) {
 	Must(t, err)
 	job, err := client.Finished(Within(t), added.ID)
 	Must(t, err)
-	if job.State != "dead" || job.Attempt != 1 {
+	if job.State != "completed" || job.Attempt != 1 || !errors.Is(job.ReadResult(new(any)), corvo.ResultNotStored) {
 		t.Errorf("%+v", job)
 	}
 }
@@ -230,8 +230,6 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 	}))
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[string]) (err error) {
 		switch job.Payload {
-		case "step":
-			_, err = corvo.Step(ctx, "ask", func(context.Context, *corvo.StepRun) (int, error) { return 1, nil }, corvo.WithReserveUSD(2))
 		case "commit":
 			_, err = job.Commit(ctx, corvo.Commit{Usage: corvo.Usage{CostUSD: 2}, Keep: true})
 		default:
@@ -240,7 +238,7 @@ func TestABudgetStopsAHandlerAndIsNamed(t *testing.T) {
 		return err
 	})
 	Start(t, worker)
-	for call, budget := range map[string]string{"step": "per-job budget for queue", "commit": "per-job budget exceeded", "usage": "per-job budget exceeded"} {
+	for call, budget := range map[string]string{"commit": "per-job budget exceeded", "usage": "per-job budget exceeded"} {
 		_, err := client.Enqueue(Within(t), corvo.To(queue, call))
 		Must(t, err)
 		if err := Receive(t, losses); !strings.Contains(err.Error(), budget) {

@@ -186,7 +186,7 @@ func TestCancellingAJobEndsItsContext(t *testing.T) {
 	var lost atomic.Bool
 	worker := corvo.NewWorker(client, corvo.WithLease(3*time.Second),
 		corvo.WithOnEvent(func(e corvo.WorkerEvent) {
-			if e.Type == corvo.EventLeaseLost {
+			if e.Type == corvo.EventAskedToStop {
 				lost.Store(true)
 			}
 		}))
@@ -208,35 +208,11 @@ func TestCancellingAJobEndsItsContext(t *testing.T) {
 	}
 	stop()
 	if !lost.Load() {
-		t.Error("no event lease_lost")
+		t.Error("no event asked_to_stop")
 	}
 	if job, err := client.Job(Within(t), id); err != nil || job.State != corvo.StateCancelled {
 		t.Fatal(job, err)
 	}
-}
-
-func TestAHandlerTimeoutFailsTheAttempt(t *testing.T) {
-	client, queue := Connect(t)
-	worker := corvo.NewWorker(client, corvo.WithOnEvent(nil))
-	free := make(chan struct{})
-	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
-		<-ctx.Done()
-		if !errors.Is(context.Cause(ctx), corvo.Timeout) {
-			t.Error(context.Cause(ctx))
-		}
-		<-free
-		return nil
-	}, corvo.WithHandlerTimeout(30*time.Millisecond))
-	stop := Start(t, worker)
-	added, err := client.Enqueue(Within(t), corvo.To(queue, nil), corvo.WithMaxAttempts(1))
-	Must(t, err)
-	job, err := client.Finished(Within(t), added.ID)
-	Must(t, err)
-	if job.State != corvo.StateDead || !strings.Contains(job.Errors[0].Error, "did not finish within its time limit of 30ms") {
-		t.Fatalf("%+v", job)
-	}
-	close(free)
-	stop()
 }
 
 func TestOnErrorDecidesAboutAHandlerTimeout(t *testing.T) {
@@ -250,7 +226,7 @@ func TestOnErrorDecidesAboutAHandlerTimeout(t *testing.T) {
 		}))
 	corvo.HandleQueue(worker, queue, func(ctx context.Context, job *corvo.Job[any]) error {
 		<-ctx.Done()
-		return nil
+		return ctx.Err()
 	}, corvo.WithHandlerTimeout(30*time.Millisecond))
 	stop := Start(t, worker)
 	defer stop()

@@ -5,16 +5,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"corvo.dev/corvo"
 	"corvo.dev/corvo/corvotest"
+	"corvo.dev/corvo/internal/servertest/sdktest"
 )
 
 type order struct{ ID string }
@@ -95,13 +98,108 @@ func TestWorkTellsHowTheIterationOfAnAgentEnds(t *testing.T) {
 }
 
 func TestWorkWithATimeLimit(t *testing.T) {
-	worker := corvo.NewWorker(corvotest.Recorder(t), corvo.WithOnError(corvo.Discard))
-	corvo.Handle(worker, func(ctx context.Context, _ *corvo.Job[order]) error {
-		<-ctx.Done()
-		return nil
+	worker := corvo.NewWorker(corvotest.Recorder(t))
+	corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[order]) error {
+		if <-ctx.Done(); job.Payload.ID == "late" {
+			return nil
+		}
+		return ctx.Err()
 	}, corvo.WithHandlerTimeout(time.Millisecond))
-	if done := corvotest.Work(t, worker, order{"slow"}); done.Outcome != "fail" {
-		t.Errorf("%+v", done)
+	for id, outcome := range map[string]string{"late": "complete", "stopped": "fail"} {
+		if done := corvotest.Work(t, worker, order{id}); done.Outcome != outcome {
+			t.Errorf("%s: %+v", id, done)
+		}
+	}
+}
+
+func TestMiddlewareCannotDropAnOutcome(t *testing.T) {
+	type call = func() error
+	for wanted, around := range map[string]func(next call, started <-chan bool) error{
+		"snooze after it is ignored":     func(next call, _ <-chan bool) error { _ = next(); return nil },
+		"snooze after it is not awaited": func(next call, started <-chan bool) error { go next(); <-started; return nil },
+		"cancel in its place":            func(next call, _ <-chan bool) error { _ = next(); return corvo.Cancel("no") },
+		"fail without the handler":       func(call, <-chan bool) error { return nil },
+	} {
+		worker, started := corvo.NewWorker(corvotest.Recorder(t)), make(chan bool, 1)
+		worker.Use(func(next corvo.HandlerFunc) corvo.HandlerFunc {
+			return func(ctx context.Context, d *corvo.Delivery) error {
+				return around(func() error { return next(ctx, d) }, started)
+			}
+		})
+		corvo.Handle(worker, func(context.Context, *corvo.Job[order]) error {
+			started <- true
+			runtime.Gosched()
+			return corvo.Snooze(time.Hour)
+		})
+		if done := corvotest.Work(t, worker, order{}); !strings.HasPrefix(wanted, done.Outcome) {
+			t.Errorf("want %s, got %+v", wanted, done)
+		}
+	}
+}
+
+func TestWorkPassesTheUndoneStepAndShowsTheOutput(t *testing.T) {
+	var console strings.Builder
+	logger := slog.New(corvo.NewLogHandler(slog.NewTextHandler(&console, nil))).With("msg", "own").WithGroup("order")
+	worker := corvo.NewWorker(corvotest.Recorder(t))
+	corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[order]) error {
+		logger.DebugContext(ctx, "hidden")
+		logger.ErrorContext(ctx, "failed", "key", job.Undoing.Key)
+		job.Write(strings.Repeat("€", 30_000))
+		return job.Data(7)
+	})
+	var got string
+	for _, e := range corvotest.WorkWith(t, worker, order{}, corvotest.Given{Undoing: &corvo.Undoing{Key: "k"}}).Output {
+		got += fmt.Sprintf("%s|%s|%d|%s|%v\n", e.Kind, e.Level, len(e.Text), e.Data, e.Reset)
+	}
+	const want = `log|error|6|{"msg":"own","order":{"key":"k"}}|false
+text||65535||true
+text||24465||false
+data||0|7|false
+`
+	if got != want || !strings.Contains(console.String(), "order.key=k") {
+		t.Fatal(got, console.String())
+	}
+}
+
+// fatalError remembers why a helper has failed the test.
+type fatalError struct {
+	testing.TB
+	text string
+}
+
+func (f *fatalError) Fatal(args ...any) { f.text = fmt.Sprint(args...) }
+
+func TestWorkRejectsAStepEvenIfTheHandlerIgnoresItsError(t *testing.T) {
+	worker, test := corvo.NewWorker(corvotest.Recorder(t)), &fatalError{TB: t}
+	corvo.Handle(worker, func(ctx context.Context, _ *corvo.Job[order]) error {
+		_ = corvo.Sleep(ctx, "nap", time.Hour)
+		return nil
+	})
+	if corvotest.Work(test, worker, order{}); !strings.Contains(test.text, "corvotest.Start") {
+		t.Errorf("the test failed with %q", test.text)
+	}
+}
+
+func TestStartForcesAReplayAfterEachStepByDefault(t *testing.T) {
+	for wanted, options := range map[int][]corvotest.Option{3: nil, 1: {corvotest.WithoutForcedReplay()}} {
+		client := corvotest.Start(t, options...).Client()
+		var runs atomic.Int32
+		worker := corvo.NewWorker(client)
+		corvo.Handle(worker, func(ctx context.Context, job *corvo.Job[order]) error {
+			run := runs.Add(1)
+			for _, name := range []string{"a", "b"} {
+				if _, err := corvo.Step(ctx, name, func(context.Context, *corvo.StepRun) (int, error) { return 1, nil }); err != nil {
+					return err
+				}
+			}
+			return job.SetResult(run)
+		})
+		stop := sdktest.Start(t, worker)
+		var got int
+		if err := client.Call(sdktest.Within(t), order{}, &got); err != nil || got != wanted {
+			t.Errorf("the handler ran %d times instead of %d: %v", got, wanted, err)
+		}
+		stop()
 	}
 }
 
