@@ -258,7 +258,7 @@ func TestSearchBulkAndExplain(t *testing.T) {
 	if err != nil || why.Place != 2 || why.Reasons[0].Code != "queue_paused" {
 		t.Fatalf("%+v %v", why, err)
 	}
-	preview, err := admin.New(client).Search.Preview(ctx, admin.BulkCancel, filter)
+	preview, err := admin.New(client).Search.Preview(ctx, admin.BulkCancel, filter, admin.PreviewBulkOptions{})
 	if err != nil || preview.Eligible != 250 {
 		t.Fatal(preview, err)
 	}

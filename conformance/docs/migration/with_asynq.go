@@ -494,7 +494,7 @@ func (c *Case) CheckCancellingJobsWithSteps() {
 	c.noted(1)
 	must(c.client.Cancel(ctx, jobID))
 	finish <- true
-	same(must(c.client.Finished(ctx, jobID)).State, "completed")
+	same(must(c.client.Finished(ctx, jobID)).State, "cancelled")
 	jobID = c.addJob("")
 	c.noted(1)
 	must(c.client.Cancel(ctx, jobID, corvo.WithForce()))
