@@ -8,12 +8,12 @@ export type { DurableOptions } from "./ai/run.js";
 
 /**
  * The AI SDK's functions, with their usual options and results. Each call of a model or a tool is a step. They fail with
- * `StepFailed`, `JobCancelled` and `Interrupted` like `job.step`.
+ * `StepFailed` and `Interrupted` like `job.step`.
  */
 export interface Durable {
   generateText: typeof ai.generateText;
   /**
-   * Also writes the model's text to the job's output. Await `text` or read the stream to its end before your handler
+   * Writes the model's text to the job's output as it arrives. Your handler gets each response once it is complete. Await `text` or read the stream to its end before your handler
    * returns. After an error, the result's streams throw, and its promises and `consumeStream` reject.
    */
   streamText: typeof ai.streamText;

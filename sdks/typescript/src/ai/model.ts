@@ -2,20 +2,15 @@
 // stores neither the request, which would repeat the conversation in every step, nor any headers.
 import type { wrapLanguageModel } from "ai";
 import { outcome, type StepRun } from "../index.js";
-import { mistake, type Run, signalOf } from "./run.js";
+import { type Run, signalOf } from "./run.js";
 
 export type Model = ReturnType<typeof wrapLanguageModel>;
 type Request = Parameters<Model["doGenerate"]>[0];
 type Response = Awaited<ReturnType<Model["doGenerate"]>>;
 type Part = Awaited<ReturnType<Model["doStream"]>>["stream"] extends ReadableStream<infer Item> ? Item : never;
 
-/**
- * Whether a part of a model's stream must wait until the whole response is stored. A tool call makes the AI SDK run the
- * tool, and `finish` lets it go on to the next model call. Neither may happen for a response that a crash could still
- * lose. The parts that follow such a part wait too, so that the stream keeps its order.
- */
-const isHeldBack = (part: Part): boolean =>
-  part.type === "tool-call" ? !part.providerExecuted : part.type === "finish";
+const providerApproval =
+  "A tool that the provider executes has asked for approval, which a durable agent cannot give. Run that tool in your worker, for example with an MCP client.";
 
 export function durableModel(run: Run, model: Model, maxRetries: number | undefined): Model {
   async function call<T extends { content: (Part | Response["content"][number])[]; streamed: boolean }>(
@@ -31,19 +26,13 @@ export function durableModel(run: Run, model: Model, maxRetries: number | undefi
     };
     const changed = (stored: T) =>
       stored?.streamed !== streamed && `it is not from ${streamed ? "streamText" : "generateText"}`;
-    const response = await run.step(`model:${turn}`, send, options, changed);
-    const ids = new Set<string>();
+    const response = await run.inTurn(() => run.step(run.job, `${run.prefix}model:${turn}`, send, options, changed));
+    run.toolCalls.clear();
     for (const part of response.content) {
-      if (part.type === "tool-approval-request")
-        return run.fail(
-          mistake(
-            "A tool that the provider executes has asked for approval, which a durable agent cannot give. Run that tool in your worker, for example with an MCP client.",
-          ),
-        );
-      if (part.type !== "tool-call") continue;
-      while (ids.has(part.toolCallId)) part.toolCallId += "_"; // Some models give all their calls the same ID.
-      ids.add(part.toolCallId);
-      run.toolCalls.set(part.toolCallId, `tool:${turn}:${part.toolName}:${part.toolCallId}`);
+      if (part.type === "tool-approval-request") return run.fail(new TypeError(providerApproval));
+      if (part.type !== "tool-call" || part.providerExecuted) continue;
+      while (run.toolCalls.has(part.toolCallId)) part.toolCallId += "_"; // Some models give all their calls the same ID.
+      run.toolCalls.set(part.toolCallId, false);
     }
     return response;
   }
@@ -55,16 +44,13 @@ export function durableModel(run: Run, model: Model, maxRetries: number | undefi
     return { ...rest, response: { id, modelId, timestamp }, streamed: false };
   }
 
-  async function stream(step: StepRun, params: Request, forward: (part: Part) => void) {
+  async function stream(step: StepRun, params: Request) {
     const sent = await attempt(step, () => model.doStream({ ...params, abortSignal: signalOf(step, params) }));
     const content: Part[] = [];
-    let isLive = true;
     for await (const part of sent.stream as unknown as AsyncIterable<Part>) {
       if (part.type === "error") throw part.error instanceof Error ? part.error : new Error(JSON.stringify(part.error));
       if (part.type === "text-delta" && !run.outer) step.write(part.delta);
       if (part.type === "finish") charge(run, step, model, part.usage);
-      isLive &&= !isHeldBack(part);
-      if (isLive) forward(part);
       append(content, part);
     }
     if (!content.some(({ type }) => type === "finish"))
@@ -80,20 +66,14 @@ export function durableModel(run: Run, model: Model, maxRetries: number | undefi
     modelId,
     supportedUrls,
     doGenerate: (params) => call(false, params, (step) => generate(step, params)),
+    // The AI SDK gets only complete responses, because it could not take back the parts of an attempt that fails.
     async doStream(params) {
-      let isRead = true;
-      let isReplay = true;
-      async function feed(output: ReadableStreamDefaultController<Part>) {
-        const forward = (part: Part) => isRead && output.enqueue(part);
-        const { content } = await call(true, params, (step) => {
-          isReplay = false;
-          return stream(step, params, forward);
-        });
-        for (const part of content.slice(isReplay ? 0 : content.findIndex(isHeldBack))) forward(part);
-        if (isRead) output.close();
+      const { content } = await call(true, params, (step) => stream(step, params));
+      function start(output: ReadableStreamDefaultController<Part>) {
+        for (const part of content) output.enqueue(part);
+        output.close();
       }
-      const start = (output: ReadableStreamDefaultController<Part>) => void feed(output).catch(run.fail);
-      return { stream: new ReadableStream({ start, cancel: () => void (isRead = false) }) };
+      return { stream: new ReadableStream({ start }) };
     },
   };
 }
@@ -113,19 +93,17 @@ function append(parts: Part[], part: Part): void {
 
 interface ProviderError {
   statusCode?: number;
-  isRetryable?: boolean;
   responseHeaders?: Record<string, string | undefined>;
   cause?: ProviderError;
 }
 
-/** Sends a request, and turns an error status into the step's outcome. */
+/** Sends a request, and snoozes after status 429. No status discards, because an expired API key must not roll jobs back. */
 async function attempt<T>(step: StepRun, send: () => PromiseLike<T>): Promise<T> {
   try {
     return await send();
   } catch (error) {
     const {
       statusCode = 0,
-      isRetryable,
       cause,
       responseHeaders = cause?.responseHeaders,
     } = (error ?? {}) as ProviderError;
@@ -135,9 +113,9 @@ async function attempt<T>(step: StepRun, send: () => PromiseLike<T>): Promise<T>
     const delayMs = Number(ms ?? (/^[\d.]+$/.test(after) ? 1000 * Number(after) : Date.parse(after) - Date.now()));
     if (statusCode === 429 && Number.isFinite(delayMs)) {
       const reason = "The model's provider has responded with status 429.";
-      throw outcome.snooze({ delayMs: Math.ceil(Math.min(Math.max(delayMs, 1000), 86_400_000)), reason });
+      outcome.snooze({ delayMs: Math.ceil(Math.min(Math.max(delayMs, 1000), 86_400_000)), reason });
     }
-    throw statusCode >= 400 && statusCode < 500 && !isRetryable ? outcome.discard({ cause: error }) : error;
+    throw error;
   }
 }
 

@@ -2,12 +2,12 @@
 // their errors past the AI SDK, which would otherwise show a suspension to the model as the error of a tool.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { createHash } from "node:crypto";
-import { type JobContext, outcome, StepFailed, type StepOptions, type StepRun, type Usage } from "../index.js";
+import { type JobContext, outcome, type StepOptions, type StepRun, type Usage } from "../index.js";
 import { decode, encode } from "./values.js";
 
 /** The options of `durable`. */
 export interface DurableOptions {
-  /** Comes before the names of the steps, as in `research:model:1`. Runs that overlap in a job need different names. */
+  /** Comes before the names of the steps, as in `research:model:1`. Default: none. */
   name?: string;
   /** The most that one call of the model can cost, in US dollars. Each call first reserves this amount. Default: 0. */
   reserveUsd?: number;
@@ -40,27 +40,29 @@ interface Scope {
 }
 export const scopes = new AsyncLocalStorage<Scope>();
 
-/** How many runs of each name have started in this execution of the handler, and whether the latest is still going. */
-const runsOfJobs = new WeakMap<JobContext, Map<string, { count: number; isActive: boolean }>>();
+/** How many runs of each name a branch has started in this execution of the handler. */
+const runsOfBranches = new WeakMap<JobContext, Map<string, number>>();
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
-/** Returns an error that makes the job dead at once, because a retry would meet the same mistake. */
-export const mistake = (message: string) => outcome.discard({ cause: new TypeError(message) });
+/** Rejects a sub-agent's settings. An outcome fails the tool's step, whereas an ordinary error would go to the model. */
+export const rejectSubAgent = (message: string): never => outcome.retry({ cause: new TypeError(message) });
 
 export class Run {
   /** The number of calls of the model so far. */
   turn = 0;
   /** The signal of the latest call of the model. It covers the run's `abortSignal` and `timeout`, but not a tool's timeout. */
   signal: AbortSignal | undefined;
-  /** The name of the step for each tool call that the model has made, by the call's ID. */
-  readonly toolCalls = new Map<string, string>();
+  /** The IDs of the latest response's calls that the provider does not execute, and whether the AI SDK has accepted each. */
+  readonly toolCalls = new Map<string, boolean>();
   /** Rejects with the error that has ended the run. */
   readonly failure: Promise<never>;
   /** Set for a sub-agent. It runs inside the step of the tool that has called it, because steps cannot be nested. */
   readonly outer;
-  private readonly prefix: string;
-  private readonly state = { count: 1, isActive: true };
+  /** Comes before the names of the run's steps and groups. */
+  readonly prefix: string;
+  /** Settles when the latest call on `job` has. */
+  private latestCall: Promise<unknown> = Promise.resolve();
   private reject!: (error: unknown) => void;
   private hasFailed = false;
 
@@ -84,32 +86,22 @@ export class Run {
     this.failure = new Promise((_, reject) => (this.reject = reject));
     this.failure.catch(() => {});
     const scope = scopes.getStore();
-    this.outer = scope?.job === job ? scope : undefined;
+    this.outer = scope?.job.id === job.id ? scope : undefined;
     if (this.outer && options.reserveUsd && !this.outer.reserveUsd)
-      throw mistake("A sub-agent cannot reserve money by itself. Set reserveUsd for its tool in the option toolSteps.");
+      rejectSubAgent("A sub-agent cannot reserve money by itself. Set reserveUsd for its tool in the option toolSteps.");
     const { name = "" } = options;
-    if (this.outer) {
-      this.state.count += this.outer.runs.get(name) ?? 0;
-      this.outer.runs.set(name, this.state.count);
-    } else {
-      const runs = runsOfJobs.get(job) ?? new Map();
-      if (runs.get(name)?.isActive)
-        throw mistake("Two runs of an agent overlap in this job. Give each its own name with durable(job, { name }).");
-      this.state.count += runs.get(name)?.count ?? 0;
-      runsOfJobs.set(job, runs.set(name, this.state));
-    }
-    this.prefix = this.state.count > 1 ? `${name || "run"}#${this.state.count}:` : name && `${name}:`;
+    if (!runsOfBranches.has(job)) runsOfBranches.set(job, new Map());
+    const runs = this.outer?.runs ?? runsOfBranches.get(job)!;
+    const count = (runs.get(name) ?? 0) + 1;
+    runs.set(name, count);
+    this.prefix = count > 1 ? `${name || "run"}#${count}:` : name && `${name}:`;
   }
-
-  readonly end = (): void => {
-    this.state.isActive = false;
-  };
 
   /** Ends the run. The result never settles, so the AI SDK's loop stops without calling the application's callbacks. */
   readonly fail = (error: unknown): Promise<never> => {
     this.hasFailed = true;
-    this.end();
-    this.reject(hideSecrets(error));
+    // The handler must not go on while one of its calls is open.
+    void this.latestCall.then(() => this.reject(hideSecrets(error)));
     return new Promise(() => {});
   };
 
@@ -119,20 +111,22 @@ export class Run {
     return raced;
   }
 
-  /** Returns a step's full name, which ends with a hash if it would be too long. */
-  nameOf(step: string): string {
-    const name = Buffer.from(this.prefix + step);
-    return name.length <= 255 ? `${name}` : `${name.subarray(0, 200)}~${sha256(`${name}`).slice(0, 32)}`;
+  /** Makes a call once the previous one has ended, because a branch makes one at a time. An error ends the run. */
+  inTurn<T>(call: () => Promise<T>): Promise<T> {
+    const result = this.latestCall.then(() => (this.hasFailed ? Promise.reject() : call()));
+    this.latestCall = result.catch((error) => void this.fail(error));
+    return result.catch(() => new Promise(() => {}));
   }
 
-  /** Runs a step. `changed` says why a stored result does not fit the current code, which then fails with `STEP_CHANGED`. */
+  /** Runs a step in a branch. `changed` says why a stored result does not fit the current code. */
   async step<T>(
+    job: JobContext,
     name: string,
     run: (step: StepRun) => Promise<T>,
-    options: StepOptions,
+    options: StepOptions = {},
     changed: (stored: T) => string | false = () => false,
   ): Promise<T> {
-    if (this.hasFailed) return this.fail(undefined);
+    if (this.outer) return this.inline(this.outer, name, run, options.reserveUsd);
     function validate(stored: unknown) {
       const value = decode(stored) as T;
       const message = changed(value);
@@ -141,15 +135,7 @@ export class Run {
     const schema = { "~standard": { version: 1 as const, vendor: "corvo", validate } };
     const encoded = async (step: StepRun) =>
       encode(await run(step).catch((error) => Promise.reject(hideSecrets(error))));
-    try {
-      if (this.outer) return await this.inline(this.outer, name, run, options.reserveUsd);
-      return await this.job.step<T>(this.nameOf(name), encoded, { ...options, schema });
-    } catch (error) {
-      if (error instanceof StepFailed && error.reason === "TOO_LARGE")
-        error.message +=
-          ". Return a reference to a large result, limit the model's output, or raise the server's --max-payload-size.";
-      return this.fail(error);
-    }
+    return job.step<T>(name, encoded, { ...options, schema });
   }
 
   /** Runs a tool in its own scope. Sub-agents that it leaves behind are stopped, and their running calls are charged. */
@@ -182,11 +168,11 @@ export class Run {
       if (!payer.reserveUsd && !reserveUsd) payer = one;
     }
     const leftUsd = payer.reserveUsd - payer.usedUsd;
-    const isUsedUp = payer.reserveUsd > 0 && leftUsd < 1e-9 && name.startsWith("model:");
-    if (isUsedUp || (reserveUsd > 0 && reserveUsd > leftUsd + 1e-9))
-      throw mistake(
-        `A sub-agent has used up the $${payer.reserveUsd} that its tool has reserved. Raise reserveUsd for that tool in the option toolSteps.`,
-      );
+    const isUsedUp = payer.reserveUsd > 0 && leftUsd < 1e-9 && name === `${this.prefix}model:${this.turn}`;
+    if (isUsedUp || (reserveUsd > 0 && reserveUsd > leftUsd + 1e-9)) {
+      const cause = `A sub-agent has used up the $${payer.reserveUsd} that its tool has reserved. Raise reserveUsd for that tool in the option toolSteps.`;
+      outcome.discard({ cause: new RangeError(cause) });
+    }
     const { step: outer, closed, unpriced } = scope;
     const reservation = { costUsd: reserveUsd };
     scope.usedUsd += reserveUsd;
@@ -196,13 +182,13 @@ export class Run {
       if (used.costUsd !== undefined) scope.usedUsd += used.costUsd - (unpriced.delete(reservation) ? reserveUsd : 0);
       outer.usage(used);
     }
-    const { log, write, data } = outer;
+    const { attempt, log, write, data } = outer;
     const signal = AbortSignal.any([outer.signal, closed]);
     try {
-      return await run({ key: `${outer.key}/${this.nameOf(name)}`, signal, log, write, data, usage });
+      return await run({ key: `${outer.key}/${name}`, attempt, signal, log, write, data, usage });
     } catch (cause) {
       closed.throwIfAborted();
-      throw outcome.retry({ cause });
+      return outcome.retry({ cause });
     } finally {
       if (unpriced.delete(reservation)) outer.usage(reservation);
     }

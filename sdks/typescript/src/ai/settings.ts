@@ -43,7 +43,7 @@ export function durableFunctions(framework: Framework, job: JobContext, options:
   function generate(call: (run: Run) => unknown): Promise<unknown> {
     const result = (async () => {
       const run = new Run(job, options);
-      return run.unlessFailed((async () => call(run))().catch(run.fail)).finally(run.end);
+      return run.unlessFailed((async () => call(run))().catch(run.fail));
     })();
     // A sub-agent that nobody awaits is stopped when its tool ends, which must not end the worker's process.
     if (scopes.getStore()) result.catch(() => {});
@@ -71,12 +71,7 @@ export function durableFunctions(framework: Framework, job: JobContext, options:
 
   function streamText(settings: Settings) {
     const run = new Run(job, options);
-    try {
-      return failingResult(run, framework.streamText(failingStream(run, adapt(run, settings)) as never));
-    } catch (error) {
-      run.end();
-      throw error;
-    }
+    return failingResult(run, framework.streamText(failingStream(run, adapt(run, settings)) as never));
   }
 
   const generateText = (settings: Settings) => generate((run) => framework.generateText(adapt(run, settings) as never));
@@ -108,10 +103,8 @@ function failingStream(run: Run, settings: Settings): Settings {
       transform(part, stream) {
         if (part.type === "error") return run.fail(part.error);
         if (part.type === "abort") return run.fail(new Error(`The agent was aborted: ${part.reason ?? "no reason"}`));
-        if (part.type === "finish") run.end();
         return stream.enqueue(part);
       },
-      flush: run.end,
     });
   return { ...settings, experimental_transform: [settings.experimental_transform ?? [], last].flat() };
 }

@@ -1,9 +1,8 @@
-// Makes each call of an AI SDK tool a step. That step first decides whether the call needs approval, so the decision is
-// recorded, and no deploy can release a call that a person has rejected. If it does, the question is the step
-// `NAME:approval`, and the tool runs in the step `NAME:approved`.
+// Runs the tool calls of each response as a group, with a branch for each call's ID. A branch has the step `policy`, which
+// records whether the call needs approval, then `approval` if it does, and `tool:NAME` only when the tool really runs.
 
-import { CorvoError, Outcome, type StepRun } from "../index.js";
-import { mistake, type Run, sha256, signalOf } from "./run.js";
+import { type JobContext, Outcome, StepFailed, type StepRun } from "../index.js";
+import { type Run, rejectSubAgent, sha256, signalOf } from "./run.js";
 import { encode } from "./values.js";
 
 interface Call {
@@ -18,12 +17,14 @@ type Repair = (failure: { toolCall: Call; error: Error }) => Promise<Call | null
 interface Tool {
   execute?: (input: unknown, call: Call) => unknown;
   needsApproval?: Rule;
+  onInputAvailable?: (call: Call) => unknown;
   replay?: string;
 }
 
 export interface ToolSettings {
   tools?: Record<string, Tool>;
   toolApproval?: Record<string, Rule> | ((call: { toolCall: Call & { toolName: string } }) => Promise<Status>);
+  toolCallConcurrency?: number;
   repairToolCall?: Repair;
   experimental_repairToolCall?: Repair;
 }
@@ -33,22 +34,24 @@ interface Stored {
   output?: unknown;
   /** An error for the model. */
   error?: { name: string; message: string };
-  /** Set if the call needs approval. */
-  review?: { input: unknown; reason?: string };
-  /** Set if the model has called an unknown tool, or has passed invalid arguments. */
-  invalid?: { repaired: Call | null };
+}
+
+/** A call that has reached `execute`, and waits for the other calls of its response. */
+interface Pending {
+  run(job: JobContext): Promise<Stored>;
+  resolve(stored: Stored): void;
 }
 
 /** Returns the settings that replace the application's. */
 export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
   const { job, options } = run;
-  const { tools = {}, toolApproval, repairToolCall = settings.experimental_repairToolCall } = settings;
+  const { tools = {}, toolApproval, toolCallConcurrency, repairToolCall = settings.experimental_repairToolCall } = settings;
   const unknown = Object.keys(options.toolSteps ?? {}).find((name) => !tools[name]?.execute);
   if (unknown && settings.tools && !run.outer)
-    throw mistake(`The option toolSteps names "${unknown}", but the agent has no such tool with an execute function.`);
+    throw new TypeError(`The option toolSteps names "${unknown}", but the agent has no such tool with an execute function.`);
   const once = run.outer && Object.keys(tools).find((name) => tools[name]?.execute && tools[name].replay === "never");
   if (once)
-    throw mistake(
+    rejectSubAgent(
       `The tool "${once}" has replay: "never", but a sub-agent can start again. Give it to the main agent.`,
     );
   /** The AI SDK picks the rule that applies to a call. We keep it for the call's step, and let the call through. */
@@ -60,69 +63,86 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
     return run.turn === 0 ? status() : undefined;
   };
 
-  async function execute(toolName: string, tool: Tool, input: unknown, call: Call): Promise<unknown> {
-    const name = run.toolCalls.get(call.toolCallId) ?? `tool:0:${toolName}:${call.toolCallId}`;
-    const rule = rules.get(call.toolCallId);
-    rules.delete(call.toolCallId);
-    const stepOptions = { maxAttempts: tool.replay === "never" ? 1 : undefined, ...options.toolSteps?.[toolName] };
-    const invoke = (step: StepRun) =>
-      run.scoped(step, stepOptions.reserveUsd, () => resultOf(run, step, tool, input, call));
-    async function decide(step: StepRun): Promise<Stored> {
-      const status = await rule?.();
-      const { type, reason } = typeof status === "object" && status ? status : { type: status, reason: undefined };
-      if (!type || type === "approved" || type === "not-applicable") return invoke(step);
-      if (stepOptions.reserveUsd) step.usage({ costUsd: 0 });
-      return type === "denied" ? denial(reason) : { review: { input, reason } };
-    }
-    const changed = ({ review, invalid }: Stored) =>
-      (review && asJson(review.input) !== asJson(input)) || invalid?.repaired
-        ? "the tool's arguments have changed"
-        : false;
-
-    let stored = await run.step(name, decide, stepOptions, changed);
-    if (stored.review) {
-      if (run.outer)
-        return run.fail(
-          mistake(
-            `The tool "${toolName}" needs approval, which a sub-agent cannot wait for. Give the tool to the main agent.`,
-          ),
-        );
-      const ask = async () => {
-        const text = question(toolName, stored.review!, run.nameOf(name));
-        return job.approval(run.nameOf(`${name}:approval`), text, { timeoutMs: options.approvalTimeoutMs });
-      };
-      const { approved, timedOut, note } = await ask().catch(run.fail);
-      if (approved) stored = await run.step(`${name}:approved`, invoke, stepOptions);
-      else stored = denial(timedOut ? "Nobody approved it in time." : note);
-    }
-    if (stored.error) throw Object.assign(new Error(stored.error.message), { name: stored.error.name });
-    return stored.output;
+  async function policy(input: unknown, { toolCallId }: Call) {
+    const status = await rules.get(toolCallId)?.();
+    const { type, reason } = typeof status === "object" && status ? status : { type: status, reason: undefined };
+    if (!type || type === "approved" || type === "not-applicable") return { decision: "run" };
+    return type === "denied" ? { decision: "deny", reason } : { decision: "ask", reason, input };
   }
 
-  /** Records an invalid call too. Otherwise a changed tool could make the model repeat a call that has already run. */
-  const repair: Repair = async (failure) => {
-    const { toolCall, error } = failure;
-    const name = run.toolCalls.get(toolCall.toolCallId)!;
-    const { invalid } = await run.step<Stored>(
-      name,
-      async (step) => {
-        const repaired = await run.scoped(step, 0, () => repairToolCall?.(failure) ?? null);
-        return { error: { name: error.name, message: error.message }, invalid: { repaired } };
-      },
-      {},
-      (stored) => !stored.invalid && "its tool has been removed, or no longer accepts the call's arguments",
-    );
-    if (!invalid!.repaired) return null;
-    // The call keeps its ID, by which the AI SDK finds it in the model's response.
-    run.toolCalls.set(toolCall.toolCallId, `${name}:repaired`);
-    return { ...invalid!.repaired, toolCallId: toolCall.toolCallId };
-  };
+  async function runBranch(job: JobContext, name: string, tool: Tool, input: unknown, call: Call): Promise<Stored> {
+    // A sub-agent has no branches, so the names of its steps must tell its calls apart.
+    const prefix = run.outer ? `${run.prefix}tools:${run.turn}/${call.toolCallId}/` : "";
+    const { decision, reason } = await run.step(job, `${prefix}policy`, () => policy(input, call));
+    if (decision === "deny") return denial(reason);
+    if (decision === "ask") {
+      if (run.outer)
+        rejectSubAgent(`The tool "${name}" needs approval, which a sub-agent cannot wait for. Give it to the main agent.`);
+      try {
+        await job.approval("approval", question(name, input, reason), { timeoutMs: options.approvalTimeoutMs });
+      } catch (error) {
+        if (!(error instanceof StepFailed)) throw error;
+        return denial(error.reason === "timed_out" ? "Nobody approved it in time." : error.error);
+      }
+    }
+    const stepOptions = { maxAttempts: tool.replay === "never" ? 1 : undefined, ...options.toolSteps?.[name] };
+    const invoke = (step: StepRun) => run.scoped(step, stepOptions.reserveUsd, () => resultOf(run, step, tool, input, call));
+    return run.step(job, `${prefix}tool:${shortened(name)}`, invoke, stepOptions);
+  }
+
+  let pending = new Map<string, Pending>();
+  /** Opens the group once every call that the AI SDK has accepted is pending. It accepts all before it executes any. */
+  async function runGroup(id: string): Promise<void> {
+    const accepted = [...run.toolCalls.keys()].filter((id) => run.toolCalls.get(id));
+    if (!accepted.every((id) => pending.has(id))) return;
+    const calls = pending;
+    pending = new Map();
+    // Before the first response, the AI SDK executes calls from the message history without announcing them.
+    const [name, ids] = run.turn > 0 ? [run.turn, accepted] : [shortened(id), [id]];
+    const group = `${run.prefix}tools:${name}`;
+    const results = new Map<string, Stored>();
+    const branch = async (id: string, job: JobContext) => results.set(id, await calls.get(id)!.run(job));
+    await run.inTurn<unknown>(async () => {
+      if (!run.outer && toolCallConcurrency) return job.map(group, ids, branch, { concurrency: toolCallConcurrency });
+      if (!run.outer) return job.all(group, Object.fromEntries(ids.map((id) => [shortened(id), branch.bind(null, id)])));
+      const waiting = ids.values();
+      const work = async () => {
+        for (const id of waiting) await branch(id, job);
+      };
+      return Promise.all(ids.slice(0, toolCallConcurrency).map(work));
+    });
+    for (const id of ids) rules.delete(id);
+    for (const [id, stored] of results) calls.get(id)!.resolve(stored);
+  }
 
   const wrap = (tool: Tool, name: string): Tool => ({
     ...tool,
     needsApproval: tool.needsApproval && defer(tool.needsApproval),
-    execute: (input, call) => execute(name, tool, input, call),
+    onInputAvailable(call) {
+      if (run.toolCalls.has(call.toolCallId)) run.toolCalls.set(call.toolCallId, true);
+      return tool.onInputAvailable?.(call);
+    },
+    async execute(input, call) {
+      const { output, error } = await new Promise<Stored>((resolve) => {
+        pending.set(call.toolCallId, { run: (job) => runBranch(job, name, tool, input, call), resolve });
+        void runGroup(call.toolCallId);
+      });
+      if (error) throw Object.assign(new Error(error.message), { name: error.name });
+      return output;
+    },
   });
+
+  const repair: Repair | undefined =
+    repairToolCall &&
+    (async (failure) => {
+      const { toolCallId } = failure.toolCall;
+      const name = `${run.prefix}repair:${run.turn}:${shortened(toolCallId)}`;
+      const ask = (step: StepRun) => run.scoped(step, 0, () => repairToolCall(failure));
+      const repaired = await run.inTurn(() => run.step(job, name, ask));
+      // The call keeps its ID, by which the AI SDK finds it in the model's response.
+      return repaired ? { ...repaired, toolCallId } : null;
+    });
+
   /** Changes only the entries of tools that run in this worker. */
   const mapLocal = <T>(entries: Record<string, T>, change: (entry: T, name: string) => T) =>
     Object.fromEntries(
@@ -137,6 +157,8 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
               ? void rules.set(call.toolCall.toolCallId, () => toolApproval(call))
               : toolApproval(call)
         : toolApproval && mapLocal(toolApproval, defer),
+    // The group applies this limit. The AI SDK would hold back the calls that the group waits for.
+    toolCallConcurrency: undefined,
     repairToolCall: repair,
     experimental_repairToolCall: repair,
   };
@@ -151,13 +173,11 @@ async function resultOf(run: Run, step: StepRun, tool: Tool, input: unknown, cal
       output = undefined;
       for await (output of values);
     }
-    if (output instanceof Outcome) throw output;
     return { output };
   } catch (error) {
-    const isForCorvo = error instanceof Outcome || (error instanceof CorvoError && error.reason === "NESTED_STEP");
     // A tool that was cut off may have had its effect, so its step must run again with the same key.
     const runSignal = run.turn > 0 ? run.signal : call.abortSignal;
-    if (isForCorvo || step.signal.aborted || runSignal?.aborted) throw error;
+    if (error instanceof Outcome || step.signal.aborted || runSignal?.aborted) throw error;
     if (error instanceof Error) return { error: { name: error.name, message: error.message } };
     return { error: { name: "Error", message: typeof error === "string" ? error : asJson(error ?? "unknown error") } };
   }
@@ -165,12 +185,15 @@ async function resultOf(run: Run, step: StepRun, tool: Tool, input: unknown, cal
 
 const asJson = (value: unknown): string => JSON.stringify(encode(value));
 
+/** Keeps the names of steps short, whatever ID a model gives to a call. */
+const shortened = (text: string): string => (/^[\w.:-]{1,64}$/.test(text) ? text : sha256(text).slice(0, 32));
+
 const denial = (reason = ""): Stored => ({
   error: { name: "ToolCallDenied", message: `The call was denied, so the tool did not run. ${reason}`.trim() },
 });
 
 /** A question has at most 4 KiB. If the arguments do not fit, their hash binds the answer to them. */
-function question(tool: string, { input, reason = "" }: NonNullable<Stored["review"]>, step: string): string {
+function question(tool: string, input: unknown, reason = ""): string {
   const json = asJson(input);
   const whole = `Run ${tool} with ${json}? ${reason}`.trim();
   if (Buffer.byteLength(whole) <= 4096) return whole;
@@ -180,5 +203,5 @@ function question(tool: string, { input, reason = "" }: NonNullable<Stored["revi
     0,
     3500,
   );
-  return `${start}\nThese arguments are shortened. Read them in the result of the step "${step}" (SHA-256 ${sha256(json)}).`;
+  return `${start}\nThese arguments are shortened. Read them in the result of the step "policy" (SHA-256 ${sha256(json)}).`;
 }

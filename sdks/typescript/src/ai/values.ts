@@ -1,6 +1,5 @@
 // Stores the values in models' responses and tools' results that JSON would lose. A date, for example, becomes
 // `{ "$date": "2027-01-01T00:00:00.000Z" }`. A field of the application that has such a name gets another `$`.
-import { outcome } from "../index.js";
 
 const decoders: Record<string, (text: string) => unknown> = {
   $date: (text) => new Date(text),
@@ -10,17 +9,17 @@ const decoders: Record<string, (text: string) => unknown> = {
 };
 const reserved = /^\$+(date|bytes|url|bigint)$/;
 
-/** Leaves instances of other classes as they are, so that the step rejects those that JSON cannot represent. */
-export function encode(value: unknown, depth = 0): unknown {
-  if (depth > 200) throw outcome.discard({ cause: new TypeError("The result is circular. Return plain data.") });
+/** Leaves cycles and instances of other classes as they are, so that the step rejects those that JSON cannot represent. */
+export function encode(value: unknown, parents: unknown[] = []): unknown {
+  if (parents.includes(value)) return value;
   if (value instanceof Date) return { $date: value };
   if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString("base64") };
   if (value instanceof URL) return { $url: value.href };
   if (typeof value === "bigint") return { $bigint: String(value) };
-  if (Array.isArray(value)) return value.map((item) => encode(item, depth + 1));
+  if (Array.isArray(value)) return value.map((item) => encode(item, [...parents, value]));
   if (!value || ![Object.prototype, null].includes(Object.getPrototypeOf(value))) return value;
   const fields = Object.entries(value);
-  return Object.fromEntries(fields.map(([name, field]) => [name.replace(reserved, "$$$&"), encode(field, depth + 1)]));
+  return Object.fromEntries(fields.map(([name, field]) => [name.replace(reserved, "$$$&"), encode(field, [...parents, value])]));
 }
 
 export function decode(value: unknown): unknown {

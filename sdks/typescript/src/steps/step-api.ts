@@ -18,7 +18,7 @@ import type { StandardSchema } from "../jobs/schema.js";
  * A call that has failed for good rejects with `StepFailed`. When the job leaves this worker, for example to wait, its
  * calls reject with `Interrupted`, so that your `finally` blocks run.
  */
-export interface StepCalls {
+export interface StepCalls<Job> {
   /** Runs a step whose result is parsed by a schema, which can restore types such as `Date`. */
   step<T, UndoPayload = unknown>(
     name: string,
@@ -94,7 +94,7 @@ export interface StepCalls {
    *
    * @example await job.all("prepare", { stock: (job) => job.step("reserve", reserve), money: (job) => job.step("charge", charge) });
    */
-  all<Branches extends Record<string, (job: this) => unknown>>(
+  all<Branches extends Record<string, (job: Job) => unknown>>(
     name: string,
     branches: Branches,
   ): Promise<{ [Key in keyof Branches]: Awaited<ReturnType<Branches[Key]>> }>;
@@ -105,7 +105,7 @@ export interface StepCalls {
   map<Item, Result>(
     name: string,
     items: readonly Item[],
-    branch: (item: Item, job: this) => Result,
+    branch: (item: Item, job: Job) => Result,
     options?: MapOptions,
   ): Promise<Awaited<Result>[]>;
   /** Guards new code. It returns false for jobs that had passed this point before you added the call, and true otherwise. */

@@ -17,6 +17,8 @@ import { Mistake, meaningOf } from "./step-errors.js";
 import type { StepHost } from "./step-host.js";
 import type { Finish, Start } from "./step-journal.js";
 
+type Ending = Pick<Finish, "resultJson" | "error" | "discard" | "retryAfterMs">;
+
 const amounts = ["inputTokens", "outputTokens", "cacheCreationTokens", "cacheReadTokens", "costUsd"] as const;
 
 /** One attempt of a function. */
@@ -113,7 +115,7 @@ export class StepFunction {
     return new CorvoError(message, { code: "deadline_exceeded", reason: "TIMEOUT" });
   }
 
-  private async onResult(result: unknown): Promise<Partial<Finish> | Mistake> {
+  private async onResult(result: unknown): Promise<Ending | Mistake> {
     const { schema } = this.options;
     try {
       const resultJson = jsonText(result, "result");
@@ -127,7 +129,7 @@ export class StepFunction {
     }
   }
 
-  private onError(thrown: unknown, step: RunningStep): Partial<Finish> | Mistake {
+  private onError(thrown: unknown, step: RunningStep): Ending | Mistake {
     const meaning = meaningOf(thrown);
     if (!(meaning instanceof Outcome)) return { error: this.textOf(step.stoppedBy ?? thrown) };
     const { ending } = meaning;

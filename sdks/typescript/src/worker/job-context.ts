@@ -30,7 +30,7 @@ export interface Handling {
 type JobFields<Payload> = Omit<FetchedJob<Payload>, "restore" | "stepsCursor">;
 
 /** The second argument of a handler: the job's details, its abort signal, and functions that report to the server. */
-export interface JobContext<Payload = unknown> extends JobFields<Payload>, StepCalls, OutputCalls {
+export interface JobContext<Payload = unknown> extends JobFields<Payload>, StepCalls<JobContext<Payload>>, OutputCalls {
   /**
    * The fencing token, a number that increases with every delivery. Store it with your own writes and reject smaller
    * tokens, so that a stalled worker cannot overwrite a newer result.
