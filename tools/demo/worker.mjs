@@ -19,7 +19,7 @@ const worker = new Worker(client, {
     if (event.type === "acked") out.write(`A ${event.job.id} ${event.job.fence}\n`);
   },
 });
-worker.handle("demo.webhooks", (payload, { job }) => digest(job.tags.event, payload));
+worker.handle("demo.webhooks", (payload, job) => digest(job.tags.event, payload));
 const forOrders = new Worker(client, { concurrency: 8, workerId: `orders-${number}`, leaseSeconds: 10 });
 forOrders.handle(ordersQueue, runStep);
 await Promise.all([worker.run(), forOrders.run()]);

@@ -167,7 +167,7 @@ compare("attempts are counted", ["Attempts", "`attempts`", "`job.attemptsMade`"]
   for (const options of [{}, { attempts: 4 }]) await bullReaches(await queue.add("a", 1, options), "failed");
   expect(seen.splice(0)).toEqual([0, 0, 1, 2, 3]);
 
-  corvoWorker().handle("q", (_, { job }) => seen.push(job.attempt) && broken());
+  corvoWorker().handle("q", (_, job) => seen.push(job.attempt) && broken());
   for (const maxAttempts of [1, 4, undefined])
     await reaches((await corvo.enqueue("q", 1, { maxAttempts, backoff: "none" })).id, "dead");
   expect(seen).toEqual([1, 1, 2, 3, 4, 1, 2, 3]);
@@ -683,7 +683,7 @@ compare("a retry skips finished work", ["`job.updateData`"], async () => {
   await (await queue.add("a", {}, { attempts: 2 })).waitUntilFinished(events);
 
   corvoWorker().handle("q", async (_, context) => {
-    if (!context.job.checkpoint) await context.checkpoint({ charged: inCorvo.push("charge") });
+    if (!context.lastCheckpoint) await context.checkpoint({ charged: inCorvo.push("charge") });
     if (inCorvo.push("ship") === 2) broken();
   });
   await corvo.call("q", {}, { backoff: "none" });
@@ -701,7 +701,7 @@ compare("a job that is retried adds another job once", ["A processor that adds"]
   bullWorker((job) => queue.add("receipt", 1, { jobId: `${job.id}-receipt`, delay: hour }).then(broken));
   await bullReaches(await queue.add("a", 0, { attempts: 2 }), "failed");
   corvoWorker().handle("parent", (_, context) =>
-    corvo.enqueue("q", 1, { idempotencyKey: `${context.job.id}:receipt` }).then(broken),
+    corvo.enqueue("q", 1, { idempotencyKey: `${context.id}:receipt` }).then(broken),
   );
   await reaches((await corvo.enqueue("parent", 0, { backoff: "none" })).id, "dead");
   both(await queue.getDelayedCount(), (await corvoTake()).length, 1);
@@ -761,7 +761,7 @@ compare("a handler pauses a limit", ["`queue.rateLimit`"], async () => {
 
   await corvo.limits.put("shared", { patterns, rate: 1000, periodMs: 1000 });
   let runs = 0;
-  corvoWorker().handle("q.a", (_, { job }) =>
+  corvoWorker().handle("q.a", (_, job) =>
     runs++ ? job.attempt : outcome.rateLimited({ limit: "shared", pauseMs: hour }),
   );
   const { id } = await corvo.enqueue("q.a", 1, { flow: { limits: { shared: {} } } });

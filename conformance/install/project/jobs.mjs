@@ -16,9 +16,9 @@ const worker = new Worker(client, { onEvent() {} })
     await assert.rejects(job.call("failing", queue("discard"), 0), StepFailed);
     return job.callAll("children", queue("echo"), [first, first + 1]);
   })
-  .handle(queue("cancel"), async (_, { job, signal }) => {
+  .handle(queue("cancel"), async (_, { id, signal }) => {
     const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));
-    await client.cancel(job.id);
+    await client.cancel(id);
     await aborted;
     await client.signal(waiting.id, "aborted");
   })

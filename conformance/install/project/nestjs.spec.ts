@@ -111,7 +111,7 @@ test("each job gets its own request-scoped and transient providers", async () =>
     constructor(readonly current: Current) {}
     @JobHandler(scoped)
     run(_: number, job: JobContext) {
-      return job.step("read", () => this.current.context.job.payload);
+      return job.step("read", () => this.current.context.payload);
     }
   }
   @Injectable({ scope: Scope.TRANSIENT })

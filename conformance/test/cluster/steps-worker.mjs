@@ -9,20 +9,24 @@ const worker = new Worker(connect(), { concurrency: 100, leaseSeconds: 5, onEven
 
 worker.handle(double, (value) => 2 * value);
 worker.handle("runs", async (n, job) => {
-  async function increment(name, value) {
+  async function increment(job, name, value) {
     const result = await job.step(name, () => {
-      writeSync(journal, `started ${n}/${name} ${job.job.fence}\n`);
-      return { value: value + 1, fence: job.job.fence };
+      writeSync(journal, `started ${n}/${name} ${job.fence}\n`);
+      return { value: value + 1, fence: job.fence };
     });
     writeSync(journal, `recorded ${n}/${name} ${result.fence}\n`);
     return result.value;
   }
-  const a = await increment("a", n);
+  const a = await increment(job, "a", n);
   await job.sleep("short-sleep", n % 200);
   const first = await job.waitFor("first", { signal: "message" });
-  const [b, child] = await Promise.all([increment("b", a), job.call("child", double, a), job.sleep("sleep", 50)]);
+  const { b, child } = await job.all("middle", {
+    b: (job) => increment(job, "b", a),
+    child: (job) => job.call("child", double, a),
+    sleep: (job) => job.sleep("sleep", 50),
+  });
   const second = await job.waitFor("second", { signal: "message" });
   const [x, y] = await job.callAll("children", double, [b, child]);
-  return [first, second, await increment("c", x + y)];
+  return [first, second, await increment(job, "c", x + y)];
 });
 await worker.run();

@@ -11,7 +11,7 @@ test("the clock stands still, and moves from deadline to deadline", async () => 
   const startMs = server.now().getTime();
   const seenAtMs: number[] = [];
   const worker = new Worker(server.client, { shutdownSignals: false });
-  worker.handle(mail, async ({ to }, { job }) => {
+  worker.handle(mail, async ({ to }, job) => {
     seenAtMs.push((await server.client.job(job.id)).startedAt!.getTime() - startMs);
     if (seenAtMs.length < 3) throw new Error(`${to} is busy`);
     return "sent";
@@ -24,6 +24,25 @@ test("the clock stands still, and moves from deadline to deadline", async () => 
   expect(seenAtMs).toEqual([3_600_000, 3_605_000, 3_610_000]);
   expect(await server.client.job(id)).toMatchObject({ state: "completed", result: "sent", attempt: 3 });
   expect(server.now().getTime() - startMs).toBe(3_599_999 + 86_400_000);
+  worker.stop();
+  await running;
+});
+
+test.each([
+  [undefined, 3],
+  [false, 1],
+])("with forceReplay %s, a handler with two steps runs %i times", async (forceReplay, runs) => {
+  await using server = await startServer({ forceReplay });
+  const [outside, inside] = [vi.fn(), vi.fn()];
+  const worker = new Worker(server.client, { shutdownSignals: false });
+  worker.handle("order", async (_, job) => {
+    outside();
+    await job.step("charge", inside);
+    await job.step("ship", inside);
+  });
+  const running = worker.run();
+  await server.client.call("order", {});
+  expect([outside.mock.calls.length, inside.mock.calls.length]).toEqual([runs, 2]);
   worker.stop();
   await running;
 });

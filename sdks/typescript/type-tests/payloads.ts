@@ -58,6 +58,9 @@ export function singleJobs(client: CorvoClient, job: JobContext, worker: Worker)
   job.call("name", resize, right);
   // @ts-expect-error
   job.call("name", resize, wrong);
+  job.step("name", () => 1, { undo: { job: resize, payload: right } });
+  // @ts-expect-error
+  job.step("name", () => 1, { undo: { job: resize, payload: wrong } });
   job.callAll("name", resize, [right]);
   // @ts-expect-error
   job.callAll("name", resize, [right, wrong]);

@@ -93,8 +93,8 @@ export async function flowControl(client: CorvoClient, worker: Worker): Promise<
   await client.enqueue("q", 1, { flow: { sequence: { key: "k", mode: "cancel", size: 2 } } });
   worker.handle(digest, (notes) => notes.filter(({ to }) => to !== "").length, { weight: 3 });
   worker.handle(reminders, (all) => all[0]?.due.getTime());
-  worker.handle(summarize, ({ tokens }, { charge, job }) =>
-    job.flow?.group ? charge("tokens", tokens) : outcome.rateLimited({ limit: "tokens", pauseMs: 1 }),
+  worker.handle(summarize, ({ tokens }, { charge, flow }) =>
+    flow?.group ? charge("tokens", tokens) : outcome.rateLimited({ limit: "tokens", pauseMs: 1 }),
   );
   // @ts-expect-error: it gets a list
   worker.handle(digest, ({ to }) => to.length);
@@ -103,13 +103,23 @@ export async function flowControl(client: CorvoClient, worker: Worker): Promise<
 export async function workers(): Promise<void> {
   await using client = connect();
   const worker = new Worker(client, { onError: () => outcome.discard() });
-  worker.handle(resize, ({ width }, { job, signal }) => ({ file: `${width} ${job.payload.width} ${signal.aborted}` }));
+  worker.handle(resize, ({ width }, { payload, signal }) => ({ file: `${width} ${payload.width} ${signal.aborted}` }));
   worker.handle(resize, async ({ width }) => (width > 0 ? { file: `${width}` } : outcome.snooze({ delayMs: 1000 })));
   worker.handle(beat, () => {});
+  worker.handle(resize, async (_, job) => {
+    const { width, paid } = await job.all("prepare", {
+      width: (job) => job.step("measure", () => job.payload.width),
+      paid: (job) => job.waitFor<boolean>("paid", { timeoutMs: 1, default: false }),
+    });
+    const sizes: number[] = await job.map("sizes", [1, 2], (n, job) => job.step("scale", () => n * width));
+    const file = paid ? sizes.join() : undefined;
+    if (file === undefined) outcome.discard();
+    return { file };
+  });
   worker.handle(tree, ({ children }) => (children.length > 0 ? agent.continue() : undefined));
-  worker.handle(invoice, ({ due }, { job }) => due.getTime() === job.payload.due.getTime());
+  worker.handle(invoice, ({ due }, job) => due.getTime() === job.payload.due.getTime());
   worker.handle("anything", (payload: unknown) => payload);
-  worker.use(({ job }, next) => (job.attempt > 1 ? next() : outcome.release()));
+  worker.use((job, next) => (job.attempt > 1 ? next() : outcome.release()));
   // @ts-expect-error: not its result
   worker.handle(resize, () => ({ file: 1 }));
   // @ts-expect-error: no result

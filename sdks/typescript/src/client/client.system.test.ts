@@ -37,7 +37,7 @@ test("a job's way: added, fetched, kept alive, completed", async () => {
     leaseSeconds: 90,
     payloadJson: '{"to":"ada"}',
   });
-  expect([job.payload.to, job.payload, job.checkpoint, job.tags]).toEqual([
+  expect([job.payload.to, job.payload, job.lastCheckpoint, job.tags]).toEqual([
     "ada",
     job.payload,
     { page: 1 },

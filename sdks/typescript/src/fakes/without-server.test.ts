@@ -6,8 +6,8 @@ const book = defineJob<{ pages: number }, { pages: number }>("book", { agent: {}
 
 test("work: the result, what was reported, and what was added", async () => {
   const worker = new Worker(connect()).use((_, next) => next());
-  worker.handle(book, async ({ pages }, { job, checkpoint, progress, usage, commit }) => {
-    await checkpoint({ page: job.attempt });
+  worker.handle(book, async ({ pages }, { attempt, checkpoint, progress, usage, commit }) => {
+    await checkpoint({ page: attempt });
     await progress({ percent: 50 });
     await usage({ costUsd: 0.5, model: "m" });
     await commit({ keep: true, jobs: [{ job: "page", payload: { n: 1 } }] });
@@ -52,6 +52,28 @@ test.each([
   const worked = await work(worker, book, { pages: 7 });
   expect(worked).toMatchObject({ outcome, error: undefined, checkpoints: [{ page: 1 }] });
   expect(stepped).toMatchObject({ state });
+});
+
+test("work: a step is rejected before it runs, and an undo's handler gets its step", async () => {
+  const charge = vi.fn();
+  const worker = new Worker(connect())
+    .handle("order", (_, job) => job.step("charge", charge).catch(() => {}))
+    .handle("refund", (_, job) => [job.undoing?.key, job.undoing?.result]);
+  await expect(work(worker, "order", {})).rejects.toThrow(/"order" uses steps.*startServer/);
+  expect(charge).not.toHaveBeenCalled();
+  expect(await work(worker, "refund", {}, { undoing: { key: "k", result: 7 } })).toMatchObject({ result: ["k", 7] });
+});
+
+test.each<[string, unknown, object]>([
+  ["a Response", new Response(), { outcome: "complete", resultError: expect.stringContaining("Response") }],
+  ["too large", "x".repeat(300_000), { outcome: "complete", resultError: expect.stringContaining("bytes") }],
+  ["a function", () => {}, { outcome: "fail" }],
+  ["a generator", (function* () {})(), { outcome: "fail" }],
+  ["an asynchronous generator", (async function* () {})(), { outcome: "fail" }],
+  ["a list of promises", [Promise.resolve()], { outcome: "fail" }],
+])("work: a result that is %s fails the job only if its work has not run", async (_, result, expected) => {
+  const worker = new Worker(connect()).handle("q", () => result);
+  expect(await work(worker, "q", {})).toMatchObject({ ...expected, result: undefined });
 });
 
 test("recorder: remembers jobs; what needs a server is refused", async () => {

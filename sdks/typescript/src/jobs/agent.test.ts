@@ -18,8 +18,8 @@ test("an agent goes on, asks a person, is sent back with a note, and is done; ev
   const events = new Events();
   const worker = new Worker(client, { shutdownSignals: false, onEvent: events.onEvent });
   const seen: unknown[] = [];
-  worker.handle<{ goal: string }, { answer: string }>("agents.sdk", (payload, { job }) => {
-    seen.push([job.agent?.iteration, job.agent?.totalCostUsd, job.checkpoint, job.revisionNote, payload.goal]);
+  worker.handle<{ goal: string }, { answer: string }>("agents.sdk", (payload, job) => {
+    seen.push([job.agent?.iteration, job.agent?.totalCostUsd, job.lastCheckpoint, job.revisionNote, payload.goal]);
     if (job.agent?.iteration === 1)
       return agent.continue({ checkpoint: { step: 1 }, usage: { costUsd: 0.1, inputTokens: 10, model: "m" } });
     if (job.revisionNote === "") return agent.hold("42 emails?", { usage: { costUsd: 0.2 } });

@@ -153,14 +153,12 @@ test.each<[string, (context: JobContext) => unknown]>([
 
 const aborted = (signal: AbortSignal) => new Promise((resolve) => signal.addEventListener("abort", resolve));
 
-test("at the job's time limit the signal is aborted, and the worker leaves the failure to the server", async () => {
+test("at the job's time limit the signal is aborted, and the handler's result still counts", async () => {
   const { worker, events } = make(serving([leased(1, { timeLimitMs: 20n })]));
-  let reason: unknown;
-  const handler = (_: unknown, { signal }: JobContext) => aborted(signal).then(() => (reason = signal.reason));
-  worker.handle("q", handler, { handlerTimeoutMs: 60_000 });
-  expect(await during(worker, () => events.until("lease_lost"))).toMatchObject([{ timedOut: true }]);
-  expect(reason).toMatchObject({ reason: "TIMEOUT" });
-  expect(events.aboutJobs).toEqual(["started", "lease_lost"]);
+  worker.handle("q", async (_, { signal }) => void (await aborted(signal)), { handlerTimeoutMs: 60_000 });
+  await during(worker, () => events.until("acked"));
+  expect(events.of("asked_to_stop")).toMatchObject([{ error: { reason: "TIMEOUT" } }]);
+  expect(events.aboutJobs).toEqual(["started", "asked_to_stop", "acked"]);
 });
 
 test("a slow handler hears of a cancellation long before the next heartbeat", async () => {
@@ -176,7 +174,7 @@ test("a slow handler hears of a cancellation long before the next heartbeat", as
   };
   const { worker, events } = make(server, { leaseSeconds: 86_400 });
   worker.handle("q", (_, { signal }) => aborted(signal));
-  expect(await during(worker, () => events.until("lease_lost"))).toMatchObject([{ timedOut: false }]);
+  expect(await during(worker, () => events.until("lease_lost"))).toMatchObject([{ error: { reason: "LEASE_LOST" } }]);
 });
 
 test.each([1, 7, 100])("queues share fetches of %i jobs by weight, and an empty queue saves up nothing", (count) => {

@@ -7,12 +7,11 @@ import {
   connect,
   defineJob,
   type HandlerOptions,
-  Outcome,
   outcome,
   Worker,
   type WorkerOptions,
 } from "../index.js";
-import { during, Events, gate } from "../testing/events.js";
+import { during, Events } from "../testing/events.js";
 import { TestServer } from "../testing/server.js";
 import type { StandardSchema } from "./schema.js";
 
@@ -48,15 +47,13 @@ async function jobsAfter(endings: (() => unknown)[], options: HandlerOptions = {
   return jobs();
 }
 
-test("outcomes: returned or thrown, they say how a job goes on", async () => {
+test("outcomes say how a job goes on", async () => {
   const hour = 3_600_000;
   const jobs = await jobsAfter([
     () => outcome.retry({ afterMs: hour, cause: new Error("rate limited") }),
-    () => {
-      throw outcome.snooze({ delayMs: hour, reason: "not paid yet", checkpoint: { page: 2 } });
-    },
+    () => outcome.snooze({ delayMs: hour, reason: "not paid yet", checkpoint: { page: 2 } }),
     () => outcome.discard({ cause: "declined" }),
-    () => Promise.reject(outcome.cancel({ reason: "withdrawn" })),
+    async () => outcome.cancel({ reason: "withdrawn" }),
     () => agent.done({ fine: true }),
     () => outcome.retry({ afterMs: Number.POSITIVE_INFINITY }),
   ]);
@@ -93,35 +90,6 @@ test("onError maps what handlers throw; a handler's own comes first; what it thr
   ]);
 });
 
-test("middleware runs around handlers, in its order, and sees what they return and throw", async () => {
-  const { worker, events } = make({ onError: () => outcome.discard() });
-  const seen: string[] = [];
-  worker.use(async ({ job }, next) => {
-    seen.push(`a ${job.payload}`);
-    const returned = await next();
-    seen.push(`a got ${returned}`);
-    return `${returned}!`;
-  });
-  worker.use((_, next) => {
-    seen.push("b");
-    return next().catch((error: Error) => {
-      if (error instanceof Outcome) throw error;
-      return "mended";
-    });
-  });
-  worker.handle("middleware", (n) => {
-    if (n === 2) throw new Error("broken");
-    return "done";
-  });
-  const results = await during(worker, async () => {
-    const first = await client.call("middleware", 1);
-    return [first, await client.call("middleware", 2)];
-  });
-  expect(results).toEqual(["done!", "mended!"]);
-  expect(seen).toEqual(["a 1", "b", "a got done", "a 2", "b", "a got mended"]);
-  expect(events.of("acked")).toHaveLength(2);
-});
-
 test("a schema restores what JSON loses; a payload that it does not take fails the attempt", async () => {
   const dates: StandardSchema<{ due: Date }> = {
     "~standard": {
@@ -135,45 +103,13 @@ test("a schema restores what JSON loses; a payload that it does not take fails t
   };
   const invoice = defineJob("schema", { schema: dates, maxAttempts: 1 });
   const { worker } = make();
-  worker.handle(invoice, ({ due }, { job }) => [due.getUTCFullYear(), (job.payload as { due: Date }).due === due]);
+  worker.handle(invoice, ({ due }, job) => [due.getUTCFullYear(), (job.payload as { due: Date }).due === due]);
   await during(worker, async () => {
     expect(await client.call(invoice, { due: new Date("2031-05-01") })).toEqual([2031, true]);
     await expect(client.call("schema", { due: "never" }, { maxAttempts: 1 })).rejects.toMatchObject({
       ...{ reason: "JOB_FAILED", message: "payload.due: no date" },
     });
   });
-});
-
-test("an attempt that takes too long fails; its slot is free when the handler returns", async () => {
-  const { worker, events } = make({ concurrency: 1 });
-  const finish = gate();
-  const reasons: unknown[] = [];
-  worker.handle(
-    "timeout",
-    async (n, { signal }) => {
-      if (n === 2) return "next";
-      signal.addEventListener("abort", () => reasons.push(signal.reason));
-      await finish.promise;
-      return "too late";
-    },
-    { handlerTimeoutMs: 50 },
-  );
-  await during(worker, async () => {
-    const { id } = await client.enqueue("timeout", 1, { maxAttempts: 1 });
-    await events.until("failed");
-    expect(await client.job(id)).toMatchObject({
-      ...{
-        state: "dead",
-        errors: [{ error: "The handler did not finish within its time limit of 50 ms (handlerTimeoutMs)." }],
-      },
-    });
-    const second = client.call("timeout", 2);
-    await client.serverInfo();
-    expect(events.of("started")).toHaveLength(1);
-    finish.open();
-    expect(await second).toBe("next");
-  });
-  expect(reasons).toMatchObject([{ reason: "TIMEOUT" }]);
 });
 
 test("call: the result, the error of a job that died, and a limit on waiting", async () => {

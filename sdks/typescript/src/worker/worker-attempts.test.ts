@@ -7,25 +7,22 @@ import { during, gate } from "../testing/events.js";
 import { fakeClient, never } from "../testing/fake-server.js";
 import { leased, make, serving } from "../testing/fake-worker.js";
 
-test("each rejected result ends its job with its own error", async () => {
+test("a job whose result the server rejects completes without it, and fails only if that is rejected too", async () => {
   const { ACKED, REFUSED } = AckOutcome;
-  const response = { outcomes: [REFUSED, ACKED, REFUSED], ackErrors: [{ message: "first" }, { message: "third" }] };
-  const server = serving([leased(1), leased(2), leased(3)], () => response);
-  const finals: boolean[] = [];
-  server.worker = {
-    fail: ({ final }) => {
-      finals.push(final);
-      return { status: "dead" };
-    },
-  };
+  const server = serving([leased(1), leased(2), leased(3)], ({ acks }) => {
+    const refused = acks.filter(({ jobId, resultJson }) => jobId === "job_3" || resultJson === "1");
+    const outcomes = acks.map((ack) => (refused.includes(ack) ? REFUSED : ACKED));
+    return { outcomes, ackErrors: refused.map(({ jobId }) => ({ message: `not ${jobId}` })) };
+  });
+  server.worker = { fail: ({ final }) => ({ status: final ? "dead" : "retrying" }) };
   const { worker, events } = make(server);
-  worker.handle("q", () => {});
-  await during(worker, () => Promise.all([events.until("acked"), events.until("failed", 2)]));
-  expect(events.of("failed").map(({ job, error }) => `${job.id}: ${error}`)).toEqual([
-    "job_1: the result was rejected: first",
-    "job_3: the result was rejected: third",
+  worker.handle("q", (payload) => payload);
+  await during(worker, () => Promise.all([events.until("acked", 2), events.until("failed")]));
+  expect(events.of("acked").map(({ job, resultError }) => [job.id, resultError])).toEqual([
+    ["job_2", undefined],
+    ["job_1", "The server rejected the result: not job_1"],
   ]);
-  expect(finals).toEqual([true, true]);
+  expect(events.of("failed")).toMatchObject([{ error: "The server rejected the result: not job_3", status: "dead" }]);
 });
 
 test("a job that comes again ends its earlier attempt, and an old heartbeat's answer does not end the new one", async () => {
@@ -195,7 +192,7 @@ test.each(["retry", "discard"] as const)(
     server.worker = { fail: report("fail"), release: report("release") };
     const { worker } = make(server);
     worker.use((_, next) => next().catch((cause) => outcome[kind]({ cause })));
-    worker.handle("q", () => Promise.reject(outcome.snooze({ delayMs: 1000 })));
+    worker.handle("q", () => outcome.snooze({ delayMs: 1000 }));
     await during(worker, () => reported.promise);
     expect(await reported.promise).toBe("release");
   },

@@ -67,7 +67,7 @@ test("a handler knows until when the server has promised its job", async () => {
     return {
       before: before ?? null,
       after: context.leaseExpiresAt,
-      kept: (await client.job(context.job.id)).leaseExpiresAt,
+      kept: (await client.job(context.id)).leaseExpiresAt,
     };
   });
   const id = await during(worker, async () => {
@@ -113,11 +113,11 @@ test("a handler that throws fails the attempt with its words; the next one finds
   const { worker, events } = make();
   const checkpoints: unknown[] = [];
   worker.handle("throws", async (payload, context) => {
-    checkpoints.push(context.job.checkpoint);
-    await context.checkpoint({ page: context.job.attempt });
+    checkpoints.push(context.lastCheckpoint);
+    await context.checkpoint({ page: context.attempt });
     await context.progress({ percent: 50 });
-    if (context.job.attempt === 1) throw new Error(`cannot do ${JSON.stringify(payload)}`);
-    if (context.job.attempt === 2) throw { status: 503 };
+    if (context.attempt === 1) throw new Error(`cannot do ${JSON.stringify(payload)}`);
+    if (context.attempt === 2) throw { status: 503 };
     return 1n;
   });
   const id = await during(worker, async () => {
