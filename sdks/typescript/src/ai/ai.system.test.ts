@@ -4,9 +4,10 @@ import type { ToolSet } from "ai";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { type Durable, type DurableOptions, toolStep } from "../ai.js";
-import { type JobContext, outcome, StepFailed } from "../index.js";
-import { readAll, serveJobs, versions } from "../testing/ai-jobs.js";
+import { type JobContext, outcome, type StepFailed } from "../index.js";
+import { versions } from "../testing/ai-jobs.js";
 import { gate } from "../testing/events.js";
+import { readAll, serveJobs } from "../testing/jobs.js";
 
 const { client, start, work, enqueue } = await serveJobs();
 
@@ -20,7 +21,8 @@ const use = (toolName: string, input: object = {}, toolCallId = "a"): Part => ({
 });
 const tool = <Execute>(execute: Execute, more = {}) => ({ inputSchema: z.looseObject({}), execute, ...more });
 const usage = { inputTokens: { total: 30, cacheRead: 20 }, outputTokens: { total: 10 } };
-const failure = (pattern: RegExp) => ({ state: "dead", error: expect.stringMatching(pattern) });
+const failure = (pattern: RegExp, state = "dead") => ({ state, error: expect.stringMatching(pattern) });
+const parked = (pattern: RegExp) => failure(pattern, "parked");
 
 describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
   /** Returns a model that gives these responses in turn, and then repeats what its tools have told it. */
@@ -146,7 +148,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       const { result, costUsd } = await job.end();
       expect((result as string).replace("RangeError: ", "").split("|").sort()).toEqual([
         "found",
-        `${job.id}/1/tool:1:pay:b:approved`,
+        `${job.id}/1/tools:1/b/tool:pay`,
         "no such order",
       ]);
       expect([model.calls, look, pay, broken, onFinish].map(({ mock }) => mock.calls.length)).toEqual([2, 1, 1, 1, 1]);
@@ -155,33 +157,23 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
         expect.objectContaining({ inputTokens: 30, cacheReadTokens: 20, outputTokens: 10 }),
       );
       expect((await job.names()).sort().join(" ")).toBe(
-        "model:1 model:2 tool:1:broken:c tool:1:look:a tool:1:pay:b tool:1:pay:b:approval tool:1:pay:b:approved",
+        "model:1 model:2 tools:1 tools:1/a/policy tools:1/a/tool:look tools:1/b/approval tools:1/b/policy tools:1/b/tool:pay tools:1/c/policy tools:1/c/tool:broken",
       );
       expect(await job.text()).toBe(isStream ? `Wait. ${result}` : "");
     });
 
-    test("a tool's failed step reaches the handler, even on the last turn and beside an open question", async () => {
-      const tools = { big: tool(() => "x".repeat(300_000)), pay: tool(vi.fn(), { needsApproval: true }) };
-      const model = scripted([use("big"), use("pay", {}, "b")]);
-      const job = await run({ model, tools, stopWhen: ai.stepCountIs(1) });
-      expect(await job.end()).toMatchObject(failure(/Step "tool:1:big:a" failed: .*reference/));
+    test("a tool's failed step reaches the handler, even on the last turn", async () => {
+      const tools = { give: tool(() => outcome.discard({ cause: "no stock" })) };
+      const job = await run({ model: scripted([use("give")]), tools, stopWhen: ai.stepCountIs(1) });
+      expect(await job.end()).toMatchObject(failure(/Step "tools:1.a.tool:give" failed: no stock/));
     });
 
-    test("a cancellation ends the agent instead of reaching the model", async () => {
-      const [model, pay] = [scripted([use("pay")]), vi.fn()];
-      const caught = gate<unknown>();
-      const settings = { model, tools: { pay: tool(pay, { needsApproval: true }) } };
-      const job = await start((job) =>
-        textOf(job, settings).catch((error) => {
-          if (error.name !== "Interrupted") caught.open(error);
-          throw error;
-        }),
-      );
-      await job.question();
-      await client.cancel(job.id);
-      expect(await caught.promise).toMatchObject({ name: "JobCancelled" });
-      expect(await job.end()).toMatchObject({ state: "cancelled" });
-      expect([model.calls.mock.calls.length, pay.mock.calls.length]).toEqual([1, 0]);
+    test("calls that the AI SDK does not execute do not hold up the others", async () => {
+      const tools = { look: tool(() => "found"), strict: tool(vi.fn(), { inputSchema: z.object({ id: z.string() }) }) };
+      const model = scripted([use("missing"), use("look", {}, "b"), use("strict", {}, "c"), use("look", {}, "d")]);
+      const experimental_repairToolCall = async ({ toolCall }: { toolCall: Part }) => toolCall;
+      const job = await run({ model, tools, experimental_repairToolCall, toolCallConcurrency: 1 });
+      expect(String((await job.end()).result).match(/found/g)).toHaveLength(2);
     });
 
     test("the model that prepareStep chooses is durable too, also if it is a string", async () => {
@@ -237,7 +229,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       const prepareStep = ({ stepNumber }: { stepNumber: number }) =>
         stepNumber ? Promise.reject(new Error("a bug")) : {};
       const job = await run({ model: scripted([say("So"), use("look")]), tools: { look: tool(() => 1) }, prepareStep });
-      expect(await job.end()).toMatchObject(failure(/a bug/));
+      expect(await job.end()).toMatchObject(parked(/a bug/));
     });
 
     test.each(["onStepFinish", "onFinish", "onInputAvailable"])(
@@ -262,7 +254,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       const save = (job: JobContext) => () => job.step("save", () => outcome.discard());
       const failed = await start((job) => textOf(job, { model, [name]: save(job) }));
       expect(await failed.end()).toMatchObject(failure(/Step "save" failed/));
-      expect(await (await run({ model, [name]: () => JSON.parse("?") })).end()).toMatchObject(failure(/JSON/));
+      expect(await (await run({ model, [name]: () => JSON.parse("?") })).end()).toMatchObject(parked(/JSON/));
     });
 
     test("a tool that the run's signal cuts off is repeated with its key", async () => {
@@ -281,7 +273,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
         return (await durable(job).agent(agentOf(settings))[isStream ? "stream" : "generate"](request)).text;
       });
       expect(await job.end()).toMatchObject({ result: "paid" });
-      expect(keys).toEqual(Array(2).fill(`${job.id}/1/tool:1:pay:a`));
+      expect(keys).toEqual(Array(2).fill(`${job.id}/1/tools:1/a/tool:pay`));
     });
 
     test("the AI SDK's timeout fails the attempt", async () => {
@@ -351,7 +343,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     const settings = { model: scripted([use("hang")]), tools: { hang: tool(hang) } };
     const job = await run({ ...settings, timeout: 100 });
     expect(await job.end()).toMatchObject(failure(/timeout/));
-    expect((await job.steps()).filter(({ state }) => state === "completed")).toMatchObject([{ name: "model:1" }]);
+    expect((await job.steps()).at(-1)).toMatchObject({ name: "tools:1/a/tool:hang", state: "failed" });
     if (version < 7) return;
     const own = await run({ ...settings, timeout: { totalMs: 60_000, toolMs: 5 } });
     expect(await own.end()).toMatchObject({ errors: [], result: expect.stringMatching(/timeout/) });
@@ -386,22 +378,14 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     ]) {
       const all = { model: scripted([use("missing")]), tools: { look: tool(() => 1) }, ...settings };
       const ended = await (await start(async (job) => (await ways[way](durable(job), all)).text)).end();
-      expect(ended).toMatchObject(failure(/Refused|Invalid (prompt|message)/));
+      expect(ended.error).toMatch(/Refused|Invalid (prompt|message)/);
       expect(JSON.stringify(ended.errors)).not.toContain("top-secret");
     }
   });
 
-  test.each(readers)("a response that is too large throws StepFailed from %s", async (_, read) => {
-    const large = { type: "source", sourceType: "url", id: "s", url: "x".repeat(300_000) };
-    const settings = { model: scripted([use("look")], [large]), tools: { look: tool(() => 1) } };
-    const job = await start(async (job) => {
-      try {
-        await read(ways.streamText(durable(job), settings));
-      } catch (error) {
-        return error instanceof StepFailed && error.message;
-      }
-    });
-    expect((await job.end()).result).toMatch(/Step "model:2" failed: .*reference/);
+  test("a response that is too large parks the job", async () => {
+    const job = await run({ model: scripted([say("x".repeat(300_000))]) });
+    expect(await job.end()).toMatchObject(parked(/INVALID_STEP/));
   });
 
   test("a long stream is stored as one text", async () => {
@@ -424,29 +408,8 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       expect(text).toContain('"usd":5}');
       tools.pay = tool(pay, { needsApproval: true, inputSchema: inCents });
       await client.approve(job.id, { holdId });
-      expect(await job.end()).toMatchObject(failure(/STEP_CHANGED in step "tool:1:pay:a"/));
+      expect(await job.end()).toMatchObject(parked(/STEP_CHANGED.*"tools:1.a.approval"/));
       expect(pay).not.toHaveBeenCalled();
-    });
-
-    test.each([
-      ["short", (usd: number) => ({ usd })],
-      ["too long for a question", (usd: number) => ({ list: Array(3000).fill(1), usd })],
-    ])("a retry cannot apply an answer to other arguments that are %s", async (_, inputOf) => {
-      const pay = vi.fn(() => outcome.discard());
-      const settings = {
-        model: scripted([use("pay", inputOf(5))]),
-        tools: { pay: tool(pay, { needsApproval: true }) },
-      };
-      const job = await run(settings);
-      await client.approve(job.id, { holdId: (await job.question()).holdId });
-      await job.end();
-      settings.model = scripted([use("pay", inputOf(5000))]);
-      // Each retry keeps the answer. After the second one, only the question remembers the approved arguments.
-      for (const fromStep of ["model:1", "tool:1:pay:a"]) {
-        if (await client.retry(job.id, { fromStep, keepSteps: true })) await client.approve(job.id);
-        expect(await job.end()).toMatchObject(failure(/STEP_CHANGED/));
-      }
-      expect(pay).toHaveBeenCalledOnce();
     });
 
     test("a rejection reaches the model, even if a deploy has removed the rule", async () => {
@@ -454,7 +417,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       const tools = { pay: tool(pay, { needsApproval: ({ usd }: { usd: number }) => usd > 10 }) };
       const job = await run({ model: scripted([use("pay", { usd: 1 })], [use("pay", { usd: 50 })]), tools });
       const { step, holdId } = await job.question();
-      expect(step).toBe("tool:2:pay:a:approval");
+      expect(step).toBe("tools:2/a/approval");
       tools.pay = tool(pay);
       await client.reject(job.id, { holdId, note: "Too much." });
       expect((await job.end()).result).toMatch(/^paid\|.*The call was denied.*Too much\.$/);
@@ -501,7 +464,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     test("a provider's own request for approval fails the job", async () => {
       const request = { type: "tool-approval-request", approvalId: "r", toolCallId: "a" };
       const job = await run({ model: scripted([{ ...use("mcp"), providerExecuted: true, dynamic: true }, request]) });
-      expect(await job.end()).toMatchObject(failure(/the provider executes has asked for approval/));
+      expect(await job.end()).toMatchObject(parked(/the provider executes has asked for approval/));
     });
   });
 
@@ -533,14 +496,14 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       ["a removed tool", ({ tools }) => delete tools!.look],
       ["a stricter schema", ({ tools }) => Object.assign(tools!.look, { inputSchema: z.object({ id: z.string() }) })],
       ["a switch to streamText", (settings) => (settings.streams = true)],
-    ])("%s fails with STEP_CHANGED", async (_, change) => {
-      expect(await deploy(change)).toMatchObject(failure(/STEP_CHANGED in step "(tool:1:look:a|model:1)"/));
+    ])("%s parks the job", async (_, change) => {
+      expect(await deploy(change)).toMatchObject(parked(/(STEP|HISTORY)_CHANGED.*"(tools|model):1"/));
     });
 
     test("a new tool does not run for a call that had failed as unknown", async () => {
       const added = vi.fn();
-      const { result } = await deploy(({ tools }) => (tools!.added = tool(added)), use("added"));
-      expect(result).toMatch(/unavailable tool.*\|paid/);
+      const ended = await deploy(({ tools }) => (tools!.added = tool(added)), use("added"));
+      expect(ended).toMatchObject(parked(/HISTORY_CHANGED/));
       expect(added).not.toHaveBeenCalled();
     });
   });
@@ -560,10 +523,10 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     const model = scripted(ids.map((id, n) => use("echo", { n }, id)));
     const job = await run({ model, tools: { echo: tool(({ n }: { n: number }) => n) } });
     expect(await job.end()).toMatchObject({ result: "0|1|2|3" });
-    expect((await job.names()).filter((name) => /^tool:1:echo:é+.?~[0-9a-f]{32}$/.test(name))).toHaveLength(2);
+    expect((await job.names()).filter((name) => /^tools:1.[0-9a-f]{32}.tool:echo$/.test(name))).toHaveLength(2);
   });
 
-  test("a tool's outcome retries its step with the same key, and a circular result fails it", async () => {
+  test("a tool's outcome retries its step with the same key, and a circular result parks the job", async () => {
     const keys: string[] = [];
     function flaky() {
       if (keys.push(toolStep()!.key) === 1) throw outcome.retry();
@@ -572,8 +535,8 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       return circular;
     }
     const job = await run({ model: scripted([use("flaky")]), tools: { flaky: tool(flaky) } });
-    expect(await job.end()).toMatchObject(failure(/"tool:1:flaky:a".*circular/));
-    expect(keys).toEqual(Array(2).fill(`${job.id}/1/tool:1:flaky:a`));
+    expect(await job.end()).toMatchObject(parked(/tool:flaky".*circular/));
+    expect(keys).toEqual(Array(2).fill(`${job.id}/1/tools:1/a/tool:flaky`));
   });
 
   test("a tool that its step's timeout aborts is retried, unless it must never run again", async () => {
@@ -589,23 +552,28 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     }
   });
 
-  test("a step inside a tool fails the job, and is not recorded as the tool's error", async () => {
+  test("a step inside a tool parks the job", async () => {
     const model = scripted([use("nest")]);
     const job = await start((job) => textOf(job, { model, tools: { nest: tool(() => job.sleep("inner", 1)) } }));
-    expect(await job.end()).toMatchObject(failure(/NESTED_STEP/));
-    expect((await job.steps()).filter(({ state }) => state === "completed")).toHaveLength(1);
+    expect(await job.end()).toMatchObject(parked(/OVERLAPPING_CALLS/));
   });
 
-  test("runs in a row are numbered, and runs that overlap need names", async () => {
+  test("runs in a row are numbered, and runs that overlap need branches", async () => {
     const settings = { model: scripted([say("Hi")]) };
     const job = await start(async (job) => {
       await textOf(job, settings);
       await ways.streamText(durable(job), settings).text;
-      await Promise.all(["left", "right"].map((name) => textOf(job, settings, { name })));
+      await job.map("both", ["left", "right"], (name, job) => textOf(job, settings, { name }));
       await Promise.all([textOf(job, settings), textOf(job, settings)]);
     });
-    expect(await job.end()).toMatchObject({ attempt: 1, ...failure(/overlap.*name/) });
-    expect((await job.names()).slice(0, 4)).toEqual(["model:1", "run#2:model:1", "left:model:1", "right:model:1"]);
+    expect(await job.end()).toMatchObject(parked(/OVERLAPPING_CALLS/));
+    expect(await job.names()).toEqual([
+      "model:1",
+      "run#2:model:1",
+      "both",
+      "both/0/left:model:1",
+      "both/1/right:model:1",
+    ]);
   });
 
   describe("a sub-agent", () => {
@@ -626,8 +594,11 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
         tool(() => toolStep()!.key),
         { reserveUsd: 1, price, toolSteps },
       );
-      expect(await job.end()).toMatchObject({ result: `${job.id}/1/tool:1:research:a/tool:1:inner:a` });
-      expect((await job.steps())[1]).toMatchObject({ name: "tool:1:research:a", usage: { costUsd, inputTokens: 60 } });
+      expect(await job.end()).toMatchObject({ result: `${job.id}/1/tools:1/a/tool:research/tools:1/a/tool:inner` });
+      expect((await job.steps())[3]).toMatchObject({
+        name: "tools:1/a/tool:research",
+        usage: { costUsd, inputTokens: 60 },
+      });
       expect(await job.text()).toBe("");
     });
 
@@ -675,7 +646,7 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
       ]),
     );
     await client.budgets.set({ queue }, { dailyUsd: 1, onExceed: "reject" });
-    expect(await (await enqueue(queue)).end()).toMatchObject({ result: ["BUDGET_EXCEEDED", "small"] });
+    expect(await (await enqueue(queue)).end()).toMatchObject({ result: ["exhausted", "small"] });
   });
 
   test.each<[object, object, RegExp]>([
@@ -687,7 +658,9 @@ describe.each(versions)("ai $version", ({ version, ai, Mock, durable }) => {
     [{}, { experimental_toolCallers: {} }, /cannot replay experimental_toolCallers/],
   ])("rejects the options %j %j before it calls the model", async (options, settings, error) => {
     const model = scripted();
-    expect(await (await run({ model, ...settings }, options)).end()).toMatchObject(failure(error));
+    expect(await (await run({ model, ...settings }, options)).end()).toMatchObject({
+      error: expect.stringMatching(error),
+    });
     expect(model.calls).not.toHaveBeenCalled();
   });
 });

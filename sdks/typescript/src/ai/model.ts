@@ -102,11 +102,7 @@ async function attempt<T>(step: StepRun, send: () => PromiseLike<T>): Promise<T>
   try {
     return await send();
   } catch (error) {
-    const {
-      statusCode = 0,
-      cause,
-      responseHeaders = cause?.responseHeaders,
-    } = (error ?? {}) as ProviderError;
+    const { statusCode = 0, cause, responseHeaders = cause?.responseHeaders } = (error ?? {}) as ProviderError;
     // A rejected request is free. After a proxy's 502 or 504, however, the model may have done its work.
     if (statusCode >= 400 && statusCode !== 502 && statusCode !== 504) step.usage({ costUsd: 0 });
     const { "retry-after-ms": ms, "retry-after": after = "" } = responseHeaders ?? {};

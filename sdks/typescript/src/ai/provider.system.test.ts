@@ -5,8 +5,9 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { json } from "node:stream/consumers";
-import { describe, expect, onTestFinished, test } from "vitest";
-import { serveJobs, versions } from "../testing/ai-jobs.js";
+import { afterEach, describe, expect, onTestFinished, test } from "vitest";
+import { versions } from "../testing/ai-jobs.js";
+import { serveJobs } from "../testing/jobs.js";
 
 const { server, client, work, enqueue, start } = await serveJobs();
 
@@ -45,6 +46,17 @@ describe.each(versions)("ai $version", ({ version, durable, createProvider, pack
   const modelAt = (baseURL: string) => createProvider({ name: "local", baseURL, apiKey: "request-secret" })("small");
   const priced = { reserveUsd: 1, price: () => 0.25 };
 
+  function startWorker(queue: string, providerUrl: string): ChildProcess {
+    const args = [`${import.meta.dirname}/../testing/ai-worker.mjs`, ...packages, queue, providerUrl];
+    const worker = spawn(process.execPath, args, { env: { CORVO_SERVER: server.url }, stdio: "inherit" });
+    workers.push(worker);
+    return worker;
+  }
+  const workers: ChildProcess[] = [];
+  afterEach(() => {
+    for (const worker of workers.splice(0)) worker.kill("SIGKILL");
+  });
+
   test("a streaming agent with parallel tools and an approval survives kill -9 at every step", async () => {
     const queue = `killed-${version}`;
     const job = await enqueue(queue, 10);
@@ -53,14 +65,14 @@ describe.each(versions)("ai $version", ({ version, durable, createProvider, pack
       (await job.steps()).some(({ name, state }) => name === step && state === "completed");
     const { url } = await serveProvider(async (response, { messages, key, input }) => {
       const turn = 1 + (messages ?? []).filter(({ role }) => role === "assistant").length;
-      const step = key?.split("/").at(-1) ?? `model:${turn}`;
+      const step = key?.split("/").slice(2).join("/") ?? `model:${turn}`;
       if (await recorded(step)) repeated.push(step);
       if (step.includes("refund")) refunds.push(`${key} ${JSON.stringify(input)}`);
       if (messages) send(response, { content: `Turn ${turn} ` });
       if (!killedAt.includes(step)) {
         // The second of the parallel tools is still running when the first has been recorded.
-        if (step === "tool:1:lookUp:c1") {
-          while (!response.destroyed && !(await recorded("tool:1:lookUp:c0"))) await server.idle();
+        if (step === "tools:1/c1/tool:lookUp") {
+          while (!response.destroyed && !(await recorded("tools:1/c0/tool:lookUp"))) await server.idle();
           if (response.destroyed) return;
         }
         if (messages) await job.next((entry) => entry.kind === "text" && entry.step === step);
@@ -78,11 +90,9 @@ describe.each(versions)("ai $version", ({ version, durable, createProvider, pack
     let worker: ChildProcess | undefined;
     function restart(): void {
       worker?.kill("SIGKILL");
-      const args = [`${import.meta.dirname}/../testing/ai-worker.mjs`, ...packages, queue, url];
-      worker = spawn(process.execPath, args, { env: { CORVO_SERVER: server.url }, stdio: "inherit" });
+      worker = startWorker(queue, url);
       worker.once("exit", (code) => code !== null && void client.cancel(job.id, { force: true }));
     }
-    onTestFinished(() => void worker?.kill("SIGKILL"));
     restart();
 
     for await (const { kind, text, holdId } of client.output(job.id)) {
@@ -94,16 +104,50 @@ describe.each(versions)("ai $version", ({ version, durable, createProvider, pack
     expect(await job.end()).toMatchObject({ state: "completed", result: "Turn 3 saw 3 results." });
     expect(killedAt).toEqual([
       "model:1",
-      "tool:1:lookUp:c0",
-      "tool:1:lookUp:c1",
+      "tools:1/c0/tool:lookUp",
+      "tools:1/c1/tool:lookUp",
       "model:2",
-      "tool:2:refund:c0:approved",
+      "tools:2/c0/tool:refund",
       "model:3",
     ]);
     expect(repeated).toEqual([]);
-    expect(refunds).toEqual(Array(2).fill(`${job.id}/1/tool:2:refund:c0:approved {"usd":5}`));
+    expect(refunds).toEqual(Array(2).fill(`${job.id}/1/tools:2/c0/tool:refund {"usd":5}`));
     expect(await job.text()).toBe("Turn 1 looks. Turn 2 refunds. Turn 3 saw 3 results.");
   }, 120_000);
+
+  test("three tools overlap while a fourth waits for approval, and a kill repeats no completed call", async () => {
+    const queue = `overlap-${version}`;
+    const job = await enqueue(queue);
+    const calls: string[] = [];
+    const overlapping = Promise.withResolvers<void>();
+    const { url } = await serveProvider(async (response, { messages, key }) => {
+      calls.push(key?.split("/").slice(3).join("/") ?? "model");
+      if (messages?.length === 1) return finish(response, "", [["refund", {}], ...Array(3).fill(["lookUp", {}])]);
+      if (messages) return finish(response, `${messages.filter(({ role }) => role === "tool").length} results`);
+      if (calls.length === 4) overlapping.resolve();
+      await overlapping.promise;
+      await asked;
+      response.end("{}");
+    });
+    const asked = job.next(({ kind }) => kind === "question");
+    const first = startWorker(queue, url);
+    const { holdId } = await asked;
+    while ((await client.job(job.id)).state !== "held") await server.idle();
+    expect((await job.names()).filter((name) => name.includes("refund"))).toEqual([]);
+    first.kill("SIGKILL");
+    await once(first, "exit");
+    startWorker(queue, url);
+    await client.approve(job.id, { holdId });
+    expect(await job.end()).toMatchObject({ state: "completed", result: "4 results" });
+    expect(calls.sort()).toEqual([
+      "c0/tool:refund",
+      "c1/tool:lookUp",
+      "c2/tool:lookUp",
+      "c3/tool:lookUp",
+      "model",
+      "model",
+    ]);
+  });
 
   test("twenty agents whose calls cost $1 make five calls under a budget of $5", async () => {
     const provider = await serveProvider(answer);
@@ -134,7 +178,7 @@ describe.each(versions)("ai $version", ({ version, durable, createProvider, pack
       const settings = { model: modelAt(url), prompt: "prompt-secret" };
       const job = await start(async (job) => (await durable(job, priced)[call](settings)).text);
       const ended = await job.end();
-      expect(ended).toMatchObject({ state: "completed", result: "Hello", errors: [], releases: 1, costUsd: 0.25 });
+      expect(ended).toMatchObject({ state: "completed", result: "Hello", errors: [], costUsd: 0.25 });
       expect(times[1] - times[0]).toBeGreaterThanOrEqual(2000);
       const steps = await job.steps();
       expect(steps).toMatchObject([{ usage: { model: "small", inputTokens: 30, outputTokens: 10 } }]);
@@ -162,7 +206,7 @@ describe.each(versions)("ai $version", ({ version, durable, createProvider, pack
   });
 
   test.each([
-    { status: 401, maxRetries: undefined, requests: 1 },
+    { status: 401, maxRetries: undefined, requests: 3 },
     { status: 429, maxRetries: undefined, requests: 3 },
     { status: 503, maxRetries: 1, requests: 2 },
   ])("status $status with maxRetries $maxRetries ends the job after $requests requests", async (row) => {

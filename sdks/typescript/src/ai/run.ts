@@ -88,7 +88,9 @@ export class Run {
     const scope = scopes.getStore();
     this.outer = scope?.job.id === job.id ? scope : undefined;
     if (this.outer && options.reserveUsd && !this.outer.reserveUsd)
-      rejectSubAgent("A sub-agent cannot reserve money by itself. Set reserveUsd for its tool in the option toolSteps.");
+      rejectSubAgent(
+        "A sub-agent cannot reserve money by itself. Set reserveUsd for its tool in the option toolSteps.",
+      );
     const { name = "" } = options;
     if (!runsOfBranches.has(job)) runsOfBranches.set(job, new Map());
     const runs = this.outer?.runs ?? runsOfBranches.get(job)!;

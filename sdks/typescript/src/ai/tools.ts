@@ -45,10 +45,17 @@ interface Pending {
 /** Returns the settings that replace the application's. */
 export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
   const { job, options } = run;
-  const { tools = {}, toolApproval, toolCallConcurrency, repairToolCall = settings.experimental_repairToolCall } = settings;
+  const {
+    tools = {},
+    toolApproval,
+    toolCallConcurrency,
+    repairToolCall = settings.experimental_repairToolCall,
+  } = settings;
   const unknown = Object.keys(options.toolSteps ?? {}).find((name) => !tools[name]?.execute);
   if (unknown && settings.tools && !run.outer)
-    throw new TypeError(`The option toolSteps names "${unknown}", but the agent has no such tool with an execute function.`);
+    throw new TypeError(
+      `The option toolSteps names "${unknown}", but the agent has no such tool with an execute function.`,
+    );
   const once = run.outer && Object.keys(tools).find((name) => tools[name]?.execute && tools[name].replay === "never");
   if (once)
     rejectSubAgent(
@@ -77,7 +84,9 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
     if (decision === "deny") return denial(reason);
     if (decision === "ask") {
       if (run.outer)
-        rejectSubAgent(`The tool "${name}" needs approval, which a sub-agent cannot wait for. Give it to the main agent.`);
+        rejectSubAgent(
+          `The tool "${name}" needs approval, which a sub-agent cannot wait for. Give it to the main agent.`,
+        );
       try {
         await job.approval("approval", question(name, input, reason), { timeoutMs: options.approvalTimeoutMs });
       } catch (error) {
@@ -86,7 +95,8 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
       }
     }
     const stepOptions = { maxAttempts: tool.replay === "never" ? 1 : undefined, ...options.toolSteps?.[name] };
-    const invoke = (step: StepRun) => run.scoped(step, stepOptions.reserveUsd, () => resultOf(run, step, tool, input, call));
+    const invoke = (step: StepRun) =>
+      run.scoped(step, stepOptions.reserveUsd, () => resultOf(run, step, tool, input, call));
     return run.step(job, `${prefix}tool:${shortened(name)}`, invoke, stepOptions);
   }
 
@@ -104,7 +114,8 @@ export function durableTools(run: Run, settings: ToolSettings): ToolSettings {
     const branch = async (id: string, job: JobContext) => results.set(id, await calls.get(id)!.run(job));
     await run.inTurn<unknown>(async () => {
       if (!run.outer && toolCallConcurrency) return job.map(group, ids, branch, { concurrency: toolCallConcurrency });
-      if (!run.outer) return job.all(group, Object.fromEntries(ids.map((id) => [shortened(id), branch.bind(null, id)])));
+      if (!run.outer)
+        return job.all(group, Object.fromEntries(ids.map((id) => [shortened(id), branch.bind(null, id)])));
       const waiting = ids.values();
       const work = async () => {
         for (const id of waiting) await branch(id, job);

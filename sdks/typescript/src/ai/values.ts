@@ -19,7 +19,9 @@ export function encode(value: unknown, parents: unknown[] = []): unknown {
   if (Array.isArray(value)) return value.map((item) => encode(item, [...parents, value]));
   if (!value || ![Object.prototype, null].includes(Object.getPrototypeOf(value))) return value;
   const fields = Object.entries(value);
-  return Object.fromEntries(fields.map(([name, field]) => [name.replace(reserved, "$$$&"), encode(field, [...parents, value])]));
+  return Object.fromEntries(
+    fields.map(([name, field]) => [name.replace(reserved, "$$$&"), encode(field, [...parents, value])]),
+  );
 }
 
 export function decode(value: unknown): unknown {

@@ -104,7 +104,9 @@ async function useEveryOption(client: CorvoClient): Promise<void> {
   await client.ack("j", { ...end, artifacts: [{ name: "n", url: "u" }] });
   await client.commit("j", { ...end, jobs, keep: true });
   await client.fail("j", "e", { fence: 1, backtrace: "b", retryAfterMs: 1, final: true, limits });
-  const flags = { cancel: true, countAttempt: true, unstarted: true, betweenSteps: true };
+  await client.fail("j", "e", { reason: "discarded", failedSteps: ["s"] });
+  await client.commit("j", { result: Number.NaN });
+  const flags = { cancel: true, countAttempt: true, unstarted: true };
   await client.release("j", { ...flags, fence: 1, checkpoint: 1, delayMs: 1, reason: "r", limits });
   const beat = { fence: 1, leaseSeconds: 1, progress: {}, checkpoint: {} };
   await client.heartbeat(new Map([["j", beat]]), { worker: { ...worker, leaving: true } });

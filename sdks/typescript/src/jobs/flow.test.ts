@@ -117,9 +117,10 @@ test("work: charges add up, and rateLimited pauses the key and returns the cost"
 });
 
 test.each([0, -5000])("an outcome accepts a delay of %i ms, whose end has already passed", (ms) => {
-  expect(outcome.rateLimited({ limit: "calls", pauseMs: ms }).ending).toMatchObject({ pauseMs: 1000 });
-  expect(outcome.snooze({ delayMs: ms }).ending).toMatchObject({ delayMs: 0 });
-  expect(outcome.retry({ afterMs: ms }).ending).toMatchObject({ afterMs: 0 });
+  const ending = (fields: object) => expect.objectContaining({ ending: expect.objectContaining(fields) });
+  expect(() => outcome.rateLimited({ limit: "calls", pauseMs: ms })).toThrow(ending({ pauseMs: 1000 }));
+  expect(() => outcome.snooze({ delayMs: ms })).toThrow(ending({ delayMs: 0 }));
+  expect(() => outcome.retry({ afterMs: ms })).toThrow(ending({ afterMs: 0 }));
 });
 
 test.each<[string, (context: JobContext) => unknown]>([

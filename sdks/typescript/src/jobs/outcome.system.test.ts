@@ -2,15 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePort } from "../../../../packages/bench/src/free-port.js";
-import {
-  agent,
-  connect,
-  defineJob,
-  type HandlerOptions,
-  outcome,
-  Worker,
-  type WorkerOptions,
-} from "../index.js";
+import { agent, connect, defineJob, type HandlerOptions, outcome, Worker, type WorkerOptions } from "../index.js";
 import { during, Events } from "../testing/events.js";
 import { TestServer } from "../testing/server.js";
 import type { StandardSchema } from "./schema.js";

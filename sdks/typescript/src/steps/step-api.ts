@@ -45,7 +45,10 @@ export interface StepCalls<Job> {
    */
   sleepUntil(name: string, time: Date | string): Promise<void>;
   /** Waits for a signal, and returns `default` if none has arrived after `timeoutMs`. */
-  waitFor<T = unknown, Default = T>(name: string, options: WaitForOptions<T> & { default: Default }): Promise<T | Default>;
+  waitFor<T = unknown, Default = T>(
+    name: string,
+    options: WaitForOptions<T> & { default: Default },
+  ): Promise<T | Default>;
   /**
    * Waits for a signal from `client.signal` and returns its value, even if it was sent before the job reached this
    * call. After `timeoutMs`, it rejects with a `StepFailed` whose reason is `timed_out`.

@@ -228,7 +228,8 @@ export class Execution {
   park(mistake: Mistake, branch?: Branch): void {
     if (branch) {
       branch.isFrozen = true;
-      this.turns.release(branch);
+      // Another branch may have made the call with this branch's `job`, and would keep its turn for ever.
+      this.turns.release(this.turns.holder ?? branch);
     }
     if (this.halt?.call === "parked" || this.host.lostBy) return;
     if (this.isOver && this.halt?.call !== "suspended") {

@@ -1,15 +1,13 @@
-// What the tests of `@corvo/sdk/ai` share: both supported versions of the AI SDK, and jobs on a real server.
+// What the tests of `@corvo/sdk/ai` share: both supported versions of the AI SDK.
 import { createOpenAICompatible } from "@ai-sdk/openai-compatible";
 import * as ai7 from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import * as ai6 from "ai-6";
 import { MockLanguageModelV3 } from "ai-6/test";
 import { createOpenAICompatible as createOpenAICompatible2 } from "openai-compatible-2";
-import { afterAll, onTestFinished } from "vitest";
-import { serveInRealTime } from "../../../../server/test/harness.js";
 import { durableFunctions } from "../ai/settings.js";
 import type { Durable, DurableOptions } from "../ai.js";
-import { connect, type JobContext, type OutputEntry, Worker } from "../index.js";
+import type { JobContext } from "../index.js";
 
 /** The tests are written with the types of version 7. */
 export const versions = [
@@ -31,74 +29,3 @@ export const versions = [
   ...one,
   durable: (job: JobContext, options: DurableOptions = {}): Durable => durableFunctions(one.ai, job, options),
 }));
-
-export async function readAll<T>(stream: AsyncIterable<T>): Promise<T[]> {
-  const items: T[] = [];
-  for await (const item of stream) items.push(item);
-  return items;
-}
-
-/** Starts a server for the calling file. */
-export async function serveJobs() {
-  const server = await serveInRealTime({ "read-view": "false" });
-  const client = connect({ url: server.url });
-  afterAll(() => {
-    client.close();
-    return server.stop();
-  });
-  let queues = 0;
-
-  /** Starts a worker for a new queue, and returns the queue's name. */
-  function work(handler: (job: JobContext) => unknown): string {
-    const queue = `agent-${++queues}`;
-    const worker = new Worker(client, { shutdownSignals: false, concurrency: 20, onEvent() {} });
-    const running = worker.handle(queue, (_, job) => handler(job)).run();
-    onTestFinished(() => {
-      worker.stop();
-      return running;
-    });
-    return queue;
-  }
-
-  async function enqueue(queue: string, maxAttempts = 3) {
-    const { id } = await client.enqueue(queue, "Help", { maxAttempts, backoff: "none" });
-    let after = 0;
-    /** Waits for the next entry of the output that matches. */
-    async function next(matches: (entry: OutputEntry) => boolean): Promise<OutputEntry> {
-      for await (const entry of client.output(id, { after })) {
-        after = entry.seq;
-        if (matches(entry)) return entry;
-      }
-      throw new Error(`The job has ended early: ${JSON.stringify((await client.job(id)).errors)}`);
-    }
-    const steps = async () => (await client.steps(id)).steps;
-    const output = () => readAll(client.output(id));
-    return {
-      id,
-      next,
-      steps,
-      output,
-      names: async () => (await steps()).map(({ name }) => name),
-      async question(): Promise<OutputEntry> {
-        const question = await next(({ kind }) => kind === "question");
-        while ((await client.job(id)).state !== "held") await server.idle();
-        return question;
-      },
-      async end() {
-        await client.finished(id);
-        const job = await client.job(id);
-        return { ...job, error: job.errors.at(-1)?.error };
-      },
-      /** The text that a browser shows when the job has finished. */
-      async text(): Promise<string> {
-        const texts = new Map<string, string>();
-        for (const { kind, step, text, reset } of await output())
-          if (kind === "text") texts.set(step, (reset ? "" : (texts.get(step) ?? "")) + text);
-        return [...texts.values()].join("");
-      },
-    };
-  }
-
-  const start = (handler: (job: JobContext) => unknown) => enqueue(work(handler));
-  return { server, client, work, enqueue, start };
-}

@@ -8,18 +8,16 @@ import { leased, make, serving } from "../testing/fake-worker.js";
 
 const tooLarge = (): ConnectError => new ConnectError("too large", Code.InvalidArgument);
 
-test("a result for which a whole frame is rejected fails its job and holds up no other", async () => {
+test("a result for which a whole frame is rejected is left out, and holds up no other", async () => {
   const server = serving([leased(1), leased(2), leased(3)], ({ acks }) => {
-    if (acks.some(({ jobId }) => jobId === "job_2")) throw new ConnectError("HTTP 413");
+    if (acks.some(({ resultJson }) => resultJson === "2")) throw new ConnectError("HTTP 413");
     return { outcomes: acks.map(() => AckOutcome.ACKED) };
   });
-  server.worker = { fail: () => ({ status: "retrying" }) };
   const { worker, events } = make(server);
-  worker.handle("q", () => 1);
-  const [acked, failed] = await during(worker, () => Promise.all([events.until("acked", 2), events.until("failed")]));
-  expect(acked.map(({ job }) => job.id)).toEqual(["job_1", "job_3"]);
-  expect(failed).toMatchObject([
-    { job: { id: "job_2" }, error: expect.stringMatching(/^the result was rejected: .*too large/) },
+  worker.handle("q", (payload) => payload);
+  const acked = await during(worker, () => events.until("acked", 3));
+  expect(acked.filter(({ resultError }) => resultError)).toMatchObject([
+    { job: { id: "job_2" }, resultError: expect.stringContaining("too large") },
   ]);
 });
 

@@ -221,7 +221,7 @@ export class Delivery implements Holder, StepHost {
    * that has stopped the job, if any.
    */
   lose(stopReason = ""): void {
-    if (!this.isHeld) return;
+    if (!this.isHeld || this.execution?.isLeaving) return;
     this.state = "lost";
     const message = stopReason ? `A budget has stopped the job: ${stopReason}` : leaseLost;
     this.cutOff(new CorvoError(message, { code: "aborted", reason: "LEASE_LOST" }));
@@ -229,7 +229,7 @@ export class Delivery implements Holder, StepHost {
   }
 
   private get isHeld(): boolean {
-    return (this.state === "ready" || this.state === "running") && !this.acknowledged && !this.execution?.isLeaving;
+    return (this.state === "ready" || this.state === "running") && !this.acknowledged;
   }
 
   private cutOff(by: CorvoError): void {

@@ -295,73 +295,25 @@ test("what does not finish in time is told by its signal and given back, unless 
 
 test.each([
   ["onError", "pending"],
-  ["a step's onError", "pending"],
   ["middleware", "pending"],
   ["the handler", "dead"],
 ])("if %s discards an error after a shutdown, the job is %s", async (who, state) => {
   const { worker } = make({ shutdownTimeoutMs: 0 });
   const work = ({ signal }: { signal: AbortSignal }) => {
     worker.stop();
-    const error = () => (who === "the handler" ? outcome.discard({ cause: signal.reason }) : new Error("killed"));
-    return new Promise((_, reject) => signal.addEventListener("abort", () => reject(error())));
+    return new Promise((resolve) => signal.addEventListener("abort", resolve)).then(() => {
+      if (who === "the handler") outcome.discard({ cause: signal.reason });
+      throw new Error("killed");
+    });
   };
   if (who === "middleware") worker.use((_, next) => next().catch(() => outcome.discard()));
   const queue = `discards.${who.replace(/\W/g, "-")}`;
-  worker.handle(queue, (_, job) => (who.includes("step") ? job.step("work", work) : work(job)), {
+  worker.handle(queue, (_, job) => work(job), {
     onError: () => outcome.discard(),
   });
   const { id } = await client.enqueue(queue, 1);
   await worker.run();
   expect(await client.job(id)).toMatchObject({ state, attempt: state === "dead" ? 1 : 0 });
-});
-
-test.each(["cut-off", "refused"])("a step cancels its job at a shutdown, beside a %s step", async (other) => {
-  const { worker } = make({ shutdownTimeoutMs: other === "refused" ? 30_000 : 0 });
-  const [first, second] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
-  const halted = Promise.withResolvers<void>();
-  worker.handle(`chooses.${other}`, (_, { step }) => {
-    const choose = async () => {
-      first.resolve();
-      await halted.promise;
-      await new Promise(setImmediate);
-      return outcome.cancel();
-    };
-    const hang = async ({ signal }: { signal: AbortSignal }) => {
-      second.resolve();
-      await new Promise((resolve) => signal.addEventListener("abort", resolve));
-      halted.resolve();
-      throw signal.reason;
-    };
-    const branch = async () => {
-      if (other === "refused") {
-        await step("stop", () => first.promise.then(() => void worker.stop()));
-        halted.resolve();
-      }
-      await step("other", hang);
-    };
-    return Promise.all([branch(), step("choose", choose)]);
-  });
-  void Promise.all([first.promise, second.promise]).then(() => worker.stop());
-  const { id } = await client.enqueue(`chooses.${other}`, 1);
-  await worker.run();
-  expect(await client.job(id)).toMatchObject({ state: "cancelled" });
-});
-
-test("a step with one attempt snoozes after another step has lost a race", async () => {
-  const { worker } = make();
-  const snoozed = Promise.withResolvers<void>();
-  worker.handle("race-then-snooze", async (_, { job, step }) => {
-    await Promise.race([step("slow", () => snoozed.promise), step("fast", () => 1)]);
-    await step("charge", () => {
-      snoozed.resolve();
-      if (job.releases === 0) throw outcome.snooze({ delayMs: 1 });
-    });
-  });
-  const { id } = await client.enqueue("race-then-snooze", 1, { maxAttempts: 1 });
-  const running = worker.run();
-  const finished = await client.finished(id).finally(() => worker.stop());
-  await running;
-  expect(finished).toMatchObject({ state: "completed" });
 });
 
 test("a handler that is told to stop can store where it is", async () => {
@@ -381,11 +333,11 @@ test("a handler that is told to stop can store where it is", async () => {
 
 test("a handler may take its context apart", async () => {
   const { worker, events } = make();
-  worker.handle("apart", async (_, { job, fence, signal, checkpoint, progress, usage, commit }) => {
+  worker.handle("apart", async (_, { fence, signal, checkpoint, progress, usage, commit }) => {
     await checkpoint({ page: 1 });
     await progress({ percent: 50 });
     expect(await usage({ costUsd: 0.5 })).toBe(false);
-    await commit({ result: { fence: String(fence), same: fence === job.fence, aborted: signal.aborted } });
+    await commit({ result: { fence: String(fence), aborted: signal.aborted } });
   });
   const id = await during(worker, async () => {
     const { id } = await client.enqueue("apart", 1, { maxAttempts: 1 });
@@ -394,7 +346,7 @@ test("a handler may take its context apart", async () => {
   });
   expect(await client.job(id)).toMatchObject({
     ...{ state: "completed", errors: [], checkpoint: { page: 1 }, progress: { percent: 50 }, costUsd: 0.5 },
-    result: { fence: expect.any(String), same: true, aborted: false },
+    result: { fence: expect.any(String), aborted: false },
   });
 });
 

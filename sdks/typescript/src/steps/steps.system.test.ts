@@ -1,0 +1,86 @@
+// What is special to steps in TypeScript, on a real server. The rules of the loop have shared cases in conformance/sdks.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { setImmediate } from "node:timers/promises";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
+import { defineJob, type JobContext, outcome } from "../index.js";
+import { serveJobs } from "../testing/jobs.js";
+import { StepBackend } from "./step-backend.js";
+
+const { client, start, work } = await serveJobs();
+
+function countUpdates() {
+  const write = vi.spyOn(StepBackend.prototype, "write");
+  onTestFinished(() => write.mockRestore());
+  return write.mock.calls;
+}
+
+test("ten steps in a row take eleven updates", async () => {
+  const updates = countUpdates();
+  const job = await start(async (job) => {
+    for (let i = 0; i < 10; i++) await job.step(`step-${i}`, () => i);
+  });
+  expect(await job.end()).toMatchObject({ state: "completed" });
+  expect(updates).toHaveLength(11);
+});
+
+test("a job that wakes up on the same worker asks only for the records that have changed", async () => {
+  const updates = countUpdates();
+  const job = await start(async (job) => {
+    await job.step("first", () => 1);
+    await job.sleep("pause", 50);
+  });
+  await job.end();
+  expect(updates.map(([{ cursor }]) => cursor !== "")).toEqual([false, true, true]);
+});
+
+test("functions and branches run in the asynchronous context of their call", async () => {
+  const storage = new AsyncLocalStorage<string>();
+  onTestFinished(() => storage.disable());
+  const read = (job: JobContext) => job.step("read", () => storage.getStore());
+  const job = await start(async (job) => [
+    await storage.run("step", () => read(job)),
+    await storage.run("group", () => job.map("branches", [1, 2], (_, job) => read(job), { concurrency: 1 })),
+  ]);
+  expect(await job.end()).toMatchObject({ result: ["step", ["group", "group"]] });
+});
+
+test("overlapping calls park the job, and never settle", async () => {
+  const settled = vi.fn();
+  const job = await start(async (job) => {
+    const calls = ["a", "b", "c"].map((name) => job.step(name, settled).finally(settled));
+    await calls[0];
+  });
+  expect(await job.end()).toMatchObject({ state: "parked", error: expect.stringMatching(/^OVERLAPPING_CALLS/) });
+  await setImmediate();
+  expect(settled).not.toHaveBeenCalled();
+});
+
+test("an undo has the options of its definition, and its schema checks the payload before the step runs", async () => {
+  const schema = z.object({ usd: z.number().positive() });
+  const refund = defineJob(
+    work(() => {}),
+    { schema, maxAttempts: 17 },
+  );
+  const charge = vi.fn();
+  const order = (usd: number) =>
+    start(async (job) => {
+      await job.step("charge", charge, { undo: { job: refund, payload: { usd } } });
+      outcome.discard();
+    });
+  expect(await (await order(-1)).end()).toMatchObject({ state: "parked", error: expect.stringMatching(/payload.usd/) });
+  expect(charge).not.toHaveBeenCalled();
+  const discarded = await order(5);
+  await discarded.end();
+  const [{ undos }] = await discarded.steps();
+  expect(await client.job(undos[0].jobId)).toMatchObject({ state: "completed", maxAttempts: 17, payload: { usd: 5 } });
+});
+
+test("middleware that discards before a replay does not end the job", async () => {
+  let runs = 0;
+  const job = await start(
+    (job) => job.sleep("pause", 1),
+    (_, next) => (++runs === 1 ? next() : outcome.discard()),
+  );
+  expect(await job.end()).toMatchObject({ state: "parked", error: expect.stringMatching(/^HISTORY_CHANGED/) });
+});
