@@ -23,6 +23,7 @@ const exempt = {
     "AckRequest.ack_status",
   ],
   "only clients of Corvo 0.3 create chains": ["chain", "chain_id", "chain_step", "chain_config_json"],
+  "only a Worker has a grace period, which it sends in its frames": ["stop_grace_ms"],
   "the fence identifies a lease": [
     "AckRequest",
     "FailRequest",
@@ -106,6 +107,7 @@ async function useEveryOption(client: CorvoClient): Promise<void> {
   await client.fail("j", "e", { fence: 1, backtrace: "b", retryAfterMs: 1, final: true, limits });
   await client.fail("j", "e", { reason: "discarded", failedSteps: ["s"] });
   await client.commit("j", { result: Number.NaN });
+  await client.ack("j", { result: Number.NaN });
   const flags = { cancel: true, countAttempt: true, unstarted: true };
   await client.release("j", { ...flags, fence: 1, checkpoint: 1, delayMs: 1, reason: "r", limits });
   const beat = { fence: 1, leaseSeconds: 1, progress: {}, checkpoint: {} };

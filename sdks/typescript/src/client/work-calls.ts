@@ -28,6 +28,7 @@ import type { FollowUp, JobDefinition } from "../jobs/job.js";
 import { type EnqueueOptions, enqueueOptionNames } from "../jobs/job-options.js";
 import type { FailureReason } from "../jobs/job-records.js";
 import { encodeReports, type LimitReportOptions } from "../jobs/limit-reports.js";
+import { resultFields } from "../jobs/outcome.js";
 import {
   callbackOf,
   checked,
@@ -274,7 +275,7 @@ export class WorkCalls extends Connection {
       limits: encodeReports(options.limits),
       artifacts: [...(options.artifacts ?? [])],
       jobId: id,
-      resultJson: jsonText(options.result, "result"),
+      ...resultFields(options.result),
       checkpointJson: jsonText(options.checkpoint, "checkpoint"),
       fence: BigInt(options.fence ?? 0),
       stepStatus: options.exitChain ? "exit" : "",
