@@ -9,6 +9,8 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from decimal import Decimal
+from typing import Any
 
 import corvo
 from corvo._client.job_calls import JobCalls
@@ -131,7 +133,7 @@ def _stuck_step(job: corvo.SyncJob) -> str:
     try:
         job.step("ship", unstuck.wait, timeout=0.01, max_attempts=1)
     except corvo.StepFailed as error:
-        return error.reason
+        return error.error.partition(":")[0]
     return "shipped"
 
 
@@ -152,10 +154,50 @@ def text_in_process(_: None, job: corvo.SyncJob) -> None:
         job.sleep(text, 0.02)
 
 
+@corvo.job("groups-in-thread")
+def groups_in_thread(_: None, job: corvo.SyncJob) -> list[Any]:
+    """Three functions meet, and one of them waits until a sibling branch has got its signal."""
+    together, has_signal, order = threading.Barrier(3, timeout=30), threading.Event(), []
+
+    def meet(item: int, job: corvo.SyncJob) -> int:
+        assert corvo.current_job() is job
+        branch = threading.get_ident()
+        assert job.step("meet", lambda: together.wait() >= 0 and threading.get_ident() == branch)
+        order.append(item)
+        return item * 2
+
+    def stream(job: corvo.SyncJob) -> bool:
+        return job.step("stream", lambda step: step.write("streaming") or has_signal.wait(30))
+
+    def listen(job: corvo.SyncJob) -> None:
+        job.wait_for("stop")
+        has_signal.set()
+
+    doubled = job.map("items", [1, 2, 3], meet)
+    first_order = job.step("order", lambda: order)
+    streamed = job.all("both", {"stream": stream, "listen": listen})["stream"]
+    job.sleep("replay", 0.05)
+    return [doubled, order == first_order, streamed]
+
+
+@corvo.job("groups-in-process", process=True)
+def groups_in_process(_: None, job: corvo.SyncJob) -> list[Any]:
+    return groups_in_thread(None, job)
+
+
+def _discard() -> None:
+    raise corvo.Discard("sold out")
+
+
+@corvo.job("refund")
+def refund(order: str, job: corvo.SyncJob) -> list[Any]:
+    return [order, job.undoing.name, job.undoing.result]
+
+
 @corvo.job("undo-in-thread")
 def undo_in_thread(_: None, job: corvo.SyncJob) -> None:
-    job.step("charge", lambda: 5, undo=lambda undo: undo.write(f"refunded {undo.result}"))
-    job.step("charge", lambda: 6)
+    job.step("charge", lambda: 5, undo=corvo.Undo(refund, "order-7"))
+    job.all("prepare", {"stock": lambda job: job.step("reserve", _discard)})
 
 
 @corvo.job("undo-in-process", process=True)
@@ -165,5 +207,20 @@ def undo_in_process(_: None, job: corvo.SyncJob) -> None:
 
 @corvo.job("async-undo-in-process", process=True)
 async def async_undo_in_process(_: None, job: corvo.Job) -> None:
-    await job.step("charge", lambda: 5, undo=lambda undo: undo.write(f"refunded {undo.result}"))
-    await job.step("charge", lambda: 6)
+    await job.step("charge", lambda: 5, undo=corvo.Undo(refund, "order-7"))
+    await job.all("prepare", {"stock": lambda job: job.step("reserve", _discard)})
+
+
+@corvo.job("nested-in-thread")
+def nested_in_thread(_: None, job: corvo.SyncJob) -> None:
+    job.step("outer", lambda: job.step("inner", lambda: 1))
+
+
+@corvo.job("nested-in-process", process=True)
+def nested_in_process(_: None, job: corvo.SyncJob) -> None:
+    nested_in_thread(None, job)
+
+
+@corvo.job("unstorable-in-process", process=True)
+def unstorable_in_process(kind: str) -> Any:
+    return {"lock": threading.Lock(), "decimal": {"total": Decimal("1.5")}, "generator": (n for n in [1])}[kind]

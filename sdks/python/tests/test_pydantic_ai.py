@@ -27,7 +27,6 @@ from pydantic_ai import (
     BinaryContent,
     FilePart,
     ModelAPIError,
-    ModelRequest,
     ModelResponse,
     ModelRetry,
     RequestUsage,
@@ -37,14 +36,14 @@ from pydantic_ai import (
     ToolCallPart,
     UsageLimitExceeded,
     UsageLimits,
-    UserPromptPart,
 )
 from pydantic_ai.capabilities import AbstractCapability, HandleDeferredToolCalls, Hooks, ModelFallback
 from pydantic_ai.models.fallback import FallbackModel
-from pydantic_ai.models.function import FunctionModel
+from pydantic_ai.models.function import DeltaToolCall, FunctionModel
 from pydantic_ai.models.test import TestModel
 from pydantic_ai.toolsets import AbstractToolset, CombinedToolset, DynamicToolset, FunctionToolset, WrapperToolset
 from real_server import RealServer
+from watching import stopped
 
 import corvo
 from corvo.pydantic_ai import CorvoDurability
@@ -114,13 +113,13 @@ class Bench:
         return {one.name: one for one in (await self.client.steps(self.id)).steps}
 
     async def result(self) -> Any:
-        job = await self.client.finished(self.id)
+        job = await stopped(self.client, self.id)
         assert job.state == "completed", job.errors
         return job.result
 
     async def error(self) -> str:
-        job = await self.client.finished(self.id)
-        assert job.state == "dead"
+        job = await stopped(self.client, self.id)
+        assert job.state in ("dead", "parked")
         return job.errors[-1].error
 
     async def text(self) -> str:
@@ -203,7 +202,7 @@ async def test_an_agent_survives_a_kill_in_every_step(
         assert sorted(calls) == sorted(names)
         if names[0].startswith("model"):  # The reader has seen half of the text.
             await anext(entry async for entry in client.output(bench.id) if entry.step == names[0])
-        while names == ("customer",) and not await is_completed("tool:1:order:c0"):
+        while names == ("customer",) and not await is_completed("tools:1/c0/tool:order"):
             await asyncio.sleep(0.01)
         await kill()
         for killed in calls.values():
@@ -238,10 +237,10 @@ async def test_an_agent_survives_a_kill_in_every_step(
 async def test_a_429_snoozes_the_job_for_free(bench: Bench, provider: Provider) -> None:
     provider.faults = [429]
     await bench.start(support_agent(openai_model(provider.port), provider.port))
-    await bench.event("released")
-    job = await bench.client.job(bench.id)
-    assert (job.state, job.errors, job.cost_usd) == ("scheduled", [], 0)
-    assert timedelta(minutes=25) < job.scheduled_at - datetime.now(UTC) <= timedelta(minutes=30)
+    await bench.event("suspended")
+    job, step = await bench.client.job(bench.id), (await bench.steps())["model:1"]
+    assert (job.state, job.errors, job.cost_usd, step.failures) == ("waiting", [], 0, 0)
+    assert timedelta(minutes=25) < step.deadline - datetime.now(UTC) <= timedelta(minutes=30)
 
 
 async def test_a_dropped_stream_is_retried_and_no_header_is_stored(bench: Bench, provider: Provider) -> None:
@@ -257,14 +256,15 @@ async def test_a_dropped_stream_is_retried_and_no_header_is_stored(bench: Bench,
     assert "a private prompt" not in stored
 
 
-@pytest.mark.parametrize(("status", "calls", "cost"), [(400, 1, 0), (500, 2, 0), (502, 2, 0.5)])
-async def test_only_temporary_errors_are_retried(
+@pytest.mark.parametrize(("status", "calls", "cost"), [(401, 2, 0), (500, 2, 0), (502, 2, 0.5)])
+async def test_no_error_of_a_provider_is_a_decision(
     bench: Bench, provider: Provider, status: int, calls: int, cost: float
 ) -> None:
     provider.faults = [status] * 2
     await bench.start(support_agent(openai_model(provider.port), provider.port))
     assert f'step "model:1" failed: status_code: {status}' in await bench.error()
     assert (len(provider.calls), (await bench.client.job(bench.id)).cost_usd) == (calls, cost)
+    assert (await bench.steps())["model:1"].reason == "exhausted"
     assert SECRET_HEADER not in str(await bench.client.job(bench.id))
 
 
@@ -412,25 +412,6 @@ async def test_a_step_can_leave_a_stream_early(bench: Bench, provider: Provider)
     assert await bench.result() == "Let me "
 
 
-async def test_a_replay_cannot_skip_a_call_from_the_history(bench: Bench, refund: Any) -> None:
-    calls = [ToolCallPart("pay", {}, "a"), ToolCallPart("refund", {"usd": 1}, "b")]
-    history = [ModelRequest([UserPromptPart("?")]), ModelResponse(calls)]
-
-    def handler(name: str) -> Any:
-        agent = durable(Script("", "done"), Tool(lambda: "paid", name=name), refund())
-
-        async def run(_: corvo.Job) -> Any:
-            return (await agent.run(message_history=history)).output
-
-        return run
-
-    await bench.start(handler("pay"))
-    question = await bench.question()
-    bench.handler = handler("transfer")
-    await bench.client.approve(bench.id, hold_id=question.hold_id)
-    assert 'STEP_CHANGED: step "tool:0:pay:a"' in await bench.error()
-
-
 @pytest.mark.parametrize(("fault", "cost"), [(None, 4), ("drop", 2), (502, 2)])
 async def test_each_unpriced_call_of_a_sub_agent_is_charged(
     bench: Bench, provider: Provider, fault: Any, cost: int
@@ -505,7 +486,12 @@ async def test_a_reused_call_id_needs_its_own_approval(bench: Bench, paid: list[
     await bench.approve()
     question = await bench.question()
     assert (question.question, paid) == ("Run refund(usd=5000)?", [5])
-    assert list(await bench.steps())[1:4] == ["tool:1:refund:c", "approval:1:refund:c#2", "tool:1:refund:c#2"]
+    assert list(await bench.steps())[1:5] == [
+        "tool:1:refund:c",
+        "tools:1",
+        "tools:1/c/approval:refund",
+        "tool:1:refund:c#2",
+    ]
     await bench.client.reject(bench.id, hold_id=question.hold_id)
     assert (await bench.result(), paid) == ("done", [5])
 
@@ -541,55 +527,88 @@ async def test_a_deploy_cannot_change_approved_arguments(
     assert paid == []
 
 
-@pytest.mark.parametrize("keep_steps", [False, True])
-async def test_a_retry_cannot_change_approved_arguments(
-    bench: Bench, refund: Any, paid: list[int], keep_steps: bool
-) -> None:
-    await bench.start(durable(Script(("refund", {"usd": 5}), "done"), refund()))
-    await bench.approve()
-    await bench.result()
-    bench.deploy(durable(Script(("refund", {"usd": 5000}), "done"), refund()))
-    await bench.client.retry(bench.id, from_step="model:1", keep_steps=keep_steps)
-    if (await bench.client.job(bench.id)).holds[:1] and keep_steps:
-        await bench.client.approve(bench.id)
-    if keep_steps:
-        assert "STEP_CHANGED" in await bench.error()
-    else:
-        assert (await bench.question()).question == 'Run refund(reason="", usd=5000)?'
-    assert paid == [5]
-
-
-@pytest.mark.parametrize("is_approved", [False, True])
-@pytest.mark.parametrize("kind", ["plain", "prefixed", "not durable"])
-async def test_a_question_outlasts_the_need_for_approval(
-    bench: Bench, refund: Any, paid: list[int], kind: str, is_approved: bool
-) -> None:
-    shop = FunctionToolset([refund(False, **({"durable": False} if kind == "not durable" else {}))], id="shop")
-    toolset, name = (shop.prefixed("shop"), "shop_refund") if kind == "prefixed" else (shop, "refund")
-    is_risky = True
-    agent = durable(Script((name, {"usd": 5}), "ok"), toolsets=[toolset.approval_required(lambda *_: is_risky)])
-
-    async def handler(job: corvo.Job) -> None:
-        await agent.run("?")
-        await job.approval("replay", "Go on?")
-
-    await bench.start(handler)
-    question, is_risky = await bench.question(), False
-    await (bench.client.approve if is_approved else bench.client.reject)(bench.id, hold_id=question.hold_id)
-    await bench.approve()
-    await bench.result()
-    assert paid == [5] * is_approved * (2 if kind == "not durable" else 1)
-
-
-async def test_a_new_handler_cannot_override_a_rejection(bench: Bench, refund: Any, paid: list[int]) -> None:
+async def test_a_deploy_cannot_drop_a_question(bench: Bench, refund: Any, paid: list[int]) -> None:
     model = Script(("refund", {"usd": 5}), "sorry")
     await bench.start(durable(model, refund()))
     question = await bench.question()
-    lenient = HandleDeferredToolCalls(lambda _, requests: requests.build_results(approve_all=True))
-    bench.deploy(durable(model, refund(durable=False), capabilities=[lenient]))
+    bench.deploy(durable(model, refund(requires_approval=False)))
     await bench.client.reject(bench.id, hold_id=question.hold_id)
-    await bench.client.finished(bench.id)
-    assert paid == []
+    assert "HISTORY_CHANGED" in await bench.error()
+    bench.deploy(durable(model, refund()))
+    await bench.client.retry(bench.id)
+    assert (await bench.result(), paid) == ("sorry", [])
+
+
+async def test_no_step_looks_like_a_tool_that_is_waiting_for_approval(bench: Bench, refund: Any) -> None:
+    await bench.start(durable(Script(("refund", {"usd": 5}), "done"), refund()))
+    await bench.question()
+    states = {name: one.state for name, one in (await bench.steps()).items() if "refund" in name}
+    assert states == {"tools:1/c/approval:refund": "open"}
+
+
+# Groups.
+
+
+def calls_of(*tools: str) -> list[ToolCallPart]:
+    return [ToolCallPart(tool, {"usd": 5} if tool == "refund" else {}, f"c{at}") for at, tool in enumerate(tools)]
+
+
+@pytest.mark.parametrize("asks", ["tool", "toolset"])
+async def test_three_tools_overlap_while_a_fourth_needs_approval(
+    bench: Bench, refund: Any, paid: list[int], asks: str
+) -> None:
+    together, ran = asyncio.Barrier(3), []
+
+    async def look(ctx: RunContext[None]) -> str:
+        ran.append(ctx.tool_call_approved)
+        await together.wait()
+        if ctx.tool_call_id == "c1":
+            raise ModelRetry("again")
+        return f"seen {ctx.tool_call_id}"
+
+    shop = FunctionToolset([refund(requires_approval=asks == "tool")], id="shop")
+    model = Script(calls_of("look", "look", "refund", "look"), "done")
+    await bench.start(durable(model, look, toolsets=[shop if asks == "tool" else shop.approval_required()]))
+    question = await bench.question()
+    assert (ran, paid) == ([False] * 3, [])
+    await bench.client.approve(bench.id, hold_id=question.hold_id)
+    assert (await bench.result(), len(ran), paid) == ("done", 3, [5])
+    heard = {part.tool_call_id: str(part.content) for part in model.requests[-1][-1].parts}
+    assert "again" in heard.pop("c1")
+    assert heard == {"c0": "seen c0", "c2": "refunded", "c3": "seen c3"}
+
+
+@pytest.mark.parametrize("why", ["sequential", "output", "handler", "stream"])
+async def test_tools_that_cannot_be_put_off_run_in_order(bench: Bench, why: str) -> None:
+    ran: list[str] = []
+    tools = [
+        Tool(lambda name=name: ran.append(name), name=name, sequential=why == "sequential" and name == "b")
+        for name in "abc"
+    ]
+    output = [ToolCallPart("final_result", {"response": 1}, "out")] if why == "output" else []
+    model: Any = Script(calls_of(*"abc") + output, "done")
+    denies = HandleDeferredToolCalls(lambda _, requests: 1 / 0)
+    options: Any = {"output": {"output_type": int}, "handler": {"capabilities": [denies]}}.get(why, {})
+
+    async def text_and_calls(*_: Any) -> AsyncIterator[Any]:
+        yield "done"
+        yield {at + 1: DeltaToolCall(name, "{}", tool_call_id=name) for at, name in enumerate("abc")}
+
+    async def streaming(_: corvo.Job) -> None:
+        async with durable(FunctionModel(stream_function=text_and_calls), *tools).run_stream("?") as stream:
+            await stream.get_output()
+
+    await bench.start(streaming if why == "stream" else durable(model, *tools, **options))
+    await bench.result()
+    assert ran == ["a", "b", "c"]
+
+
+async def test_two_dynamic_toolsets_list_their_tools_in_turn(bench: Bench) -> None:
+    toolsets = [
+        DynamicToolset(lambda _, name=name: FunctionToolset([Tool(lambda: 1, name=name)]), id=name) for name in "ab"
+    ]
+    await bench.start(durable(Script(calls_of("a", "b"), "done"), toolsets=toolsets))
+    assert await bench.result() == "done"
 
 
 async def test_long_names_and_arguments_are_shortened(bench: Bench, refund: Any, paid: list[int]) -> None:
@@ -617,11 +636,11 @@ async def test_a_forced_cancellation_stops_a_stream(bench: Bench, provider: Prov
     async def pause(_: str) -> None:
         await bench.client.cancel(bench.id, force=True)
         await provider.reader.read()  # This returns when the worker closes the connection.
-        stopped.set()
+        closed.set()
 
-    provider.pause, stopped = pause, asyncio.Event()
+    provider.pause, closed = pause, asyncio.Event()
     await bench.start(support_agent(openai_model(provider.port), provider.port))
-    await stopped.wait()
+    await closed.wait()
     assert ((await bench.client.job(bench.id)).cost_usd, provider.calls) == (0.25, ["model:1"])
 
 
@@ -713,65 +732,6 @@ async def test_usage_limits_count_replayed_calls(bench: Bench, refund: Any) -> N
     await bench.result()
 
 
-async def test_a_deploy_does_not_run_a_call_that_was_refused(bench: Bench, refund: Any, paid: list[int]) -> None:
-    model = Script(("pay", {"usd": 1}), ("refund", {"usd": 5}), "done")
-    await bench.start(durable(model, refund()))
-    question = await bench.question()
-    bench.deploy(durable(model, refund(), Tool(refund().function, name="pay")))
-    await bench.client.approve(bench.id, hold_id=question.hold_id)
-    assert 'step "tool:1:pay:c" is a tool call that did not run before' in await bench.error()
-    bench.deploy(durable(model, refund()))
-    await bench.client.retry(bench.id, keep_steps=True)
-    assert (await bench.result(), paid) == ("done", [5])
-
-
-@pytest.mark.parametrize("change", ["renamed", "new parameter", "hidden", "not durable", "question hidden"])
-async def test_a_replay_cannot_skip_a_recorded_call(bench: Bench, refund: Any, paid: list[int], change: str) -> None:
-    calls = [ToolCallPart("shop_pay", {"usd": 1}, "a"), ToolCallPart("refund", {"usd": 5}, "b")]
-    model = Script(calls, "done")
-
-    def agent(pay: Tool[Any], asking: Tool[Any]) -> Agent[Any, Any]:
-        toolsets = [FunctionToolset([pay], id="shop").prefixed("shop")]
-        return durable(model, asking, toolsets=toolsets)
-
-    async def hide(*_: Any) -> None:
-        return None
-
-    def with_currency(usd: int, currency: str) -> None:
-        paid.append(usd)
-
-    pay = refund(False, name="pay")
-    await bench.start(agent(pay, refund()))
-    question = await bench.question()
-    changed = {
-        "renamed": (refund(False, name="send"), refund()),
-        "new parameter": (Tool(with_currency, name="pay"), refund()),
-        "hidden": (refund(False, name="pay", prepare=hide), refund()),
-        "not durable": (refund(False, name="pay", durable=False), refund()),
-        "question hidden": (pay, refund(prepare=hide)),
-    }
-    bench.deploy(agent(*changed[change]))
-    await bench.client.approve(bench.id, hold_id=question.hold_id)
-    step = "approval:1:refund:b" if change == "question hidden" else "tool:1:shop_pay:a"
-    assert f'STEP_CHANGED: step "{step}" is recorded' in await bench.error()
-    bench.deploy(agent(pay, refund()))
-    await bench.client.retry(bench.id, keep_steps=True)
-    assert (await bench.result(), paid) == ("done", [1, 5])
-
-
-async def test_a_replay_cannot_skip_a_call_of_the_last_turn(bench: Bench, refund: Any, paid: list[int]) -> None:
-    model = Script([ToolCallPart("refund", {"usd": 5}, "a"), ToolCallPart("final_result", {"response": 1}, "b")])
-
-    async def handler(job: corvo.Job) -> None:
-        tool = refund(False, name="renamed" if paid else "refund")
-        await durable(model, tool, output_type=int, end_strategy="exhaustive").run("?")
-        await job.approval("replay", "Go on?")
-
-    await bench.start(handler)
-    await bench.approve()
-    assert 'STEP_CHANGED: step "tool:1:refund:a" is recorded' in await bench.error()
-
-
 class Adding(AbstractCapability[Any]):
     def __init__(self, tool: Tool[Any], toolset_id: str | None = None) -> None:
         self.added = FunctionToolset([tool], id=toolset_id)
@@ -787,13 +747,6 @@ async def test_a_tool_from_a_wrapper_toolset_is_recorded(bench: Bench, refund: A
     assert (await bench.result(), paid) == ("done", [1, 5])
 
 
-async def test_an_operator_can_repeat_one_tool_call(bench: Bench, refund: Any, paid: list[int]) -> None:
-    await bench.start(durable(Script(("refund", {"usd": 5}), "done"), refund(requires_approval=False)))
-    await bench.result()
-    await bench.client.retry(bench.id, from_step="tool:1:refund:c", keep_steps=True)
-    assert (await bench.result(), paid) == ("done", [5, 5])
-
-
 async def test_each_run_has_its_own_steps(bench: Bench, refund: Any) -> None:
     inner, asking = durable(Script("inner")), durable(Script(("refund", {"usd": 5}), "done"), refund())
 
@@ -802,18 +755,16 @@ async def test_each_run_has_its_own_steps(bench: Bench, refund: Any) -> None:
 
     outer = durable(Script(("final_result", {"text": "?"})), output_type=hand_off)
 
-    async def handler(_: corvo.Job) -> list[str]:
+    async def handler(job: corvo.Job) -> list[str]:
         runs = [await inner.run("?"), await outer.run("?")]
-        runs += await asyncio.gather(
-            inner.run("?", metadata={"corvo_run": "de"}), asking.run("?", metadata={"corvo_run": "fr"})
-        )
+        runs += (await job.all("both", {"de": lambda _: inner.run("?"), "fr": lambda _: asking.run("?")})).values()
         return [one.output for one in runs]
 
     await bench.start(handler)
     await bench.approve()
     assert await bench.result() == ["inner", "inner", "inner", "done"]
     names = {name for name in await bench.steps() if name.endswith("model:1")}
-    assert names == {"model:1", "run#2:model:1", "run#2:run:model:1", "de:model:1", "fr:model:1"}
+    assert names == {"model:1", "run#2:model:1", "run#2:run:model:1", "both/de/model:1", "both/fr/model:1"}
 
 
 # Bad input.
@@ -840,10 +791,10 @@ def returning(value: Any) -> Agent[Any, Any]:
 @pytest.mark.parametrize(
     ("make_handler", "error"),
     [
-        (lambda: running(durable(Script("x" * 300_000))), 'step "model:1".*Store large data elsewhere'),
-        (lambda: running(returning("x" * 300_000)), 'step "tool:1:get:c".*Store large data elsewhere'),
-        (lambda: running(returning(object())), 'step "tool:1:get:c".*cannot be stored as JSON'),
-        (lambda: running(durable(Script("x")), times=2), "Two agent runs overlap.*corvo_run"),
+        (lambda: running(durable(Script("x" * 300_000))), "INVALID_STEP.*model:1"),
+        (lambda: running(returning("x" * 300_000)), "INVALID_STEP.*tool:1:get:c"),
+        (lambda: running(returning(object())), "INVALID_STEP.*tool:1:get:c.*cannot be stored as JSON"),
+        (lambda: running(durable(Script("x")), times=2), "OVERLAPPING_CALLS"),
         (lambda: running(durable(Script("x"), toolsets=[OwnToolset()])), "OwnToolset.*Wrap it"),
         (lambda: running(durable(Script("x")), toolsets=[FunctionToolset([Tool(lambda: 1, name="f")])]), "at runtime"),
         (

@@ -9,7 +9,7 @@ from typing import Any
 
 import handlers
 import pytest
-from watching import until
+from watching import stopped, until
 
 import corvo
 from corvo._core.errors import error_of, unavailable
@@ -58,12 +58,24 @@ async def test_jobs_share_requests_and_reuse_cached_records(
     async def handler(_: None, job: corvo.Job) -> Any:
         await together.wait()  # The jobs may arrive one by one.
         place = await job.step("together", together.wait)
-        return place if job.releases else corvo.Release()
+        if not job.releases:
+            raise corvo.Release
+        return place
 
     async with corvo.Worker(client, [handler], concurrency=20):
         assert sum(await asyncio.gather(*(client.call(handler, None, timeout=60) for _ in range(20)))) == 190
     assert 2 <= requests["WriteSteps"] <= 8
     assert requests["ListSteps"] == requests["AppendOutput"] == 0
+
+
+async def test_ten_steps_take_eleven_round_trips(client: corvo.Client, queue: str, requests: Counter[str]) -> None:
+    @corvo.job(queue)
+    async def handler(_: None, job: corvo.Job) -> int:
+        return sum([await job.step(f"s{n}", lambda n=n: n) for n in range(10)])
+
+    async with corvo.Worker(client, [handler]):
+        assert await client.call(handler, None, timeout=60) == 45
+    assert requests["WriteSteps"] == 11
 
 
 async def test_a_resumed_job_gets_its_records_from_an_update_which_is_never_stale(
@@ -90,8 +102,8 @@ async def test_a_write_outlasts_faults_and_another_jobs_bad_step(
     unary, together = client._connection.wire.unary, asyncio.Barrier(3)
 
     async def faulty(path: str, request: Any, *rest: Any) -> Any:
-        if isinstance(request, step_pb2.WriteStepsRequest) and not request.updates[0].steps[0].begin:
-            if any(update.steps[0].name == "bad" and update.steps[0].HasField("run") for update in request.updates):
+        if isinstance(request, step_pb2.WriteStepsRequest) and request.updates[0].finish:
+            if any(one.name == "bad" for update in request.updates for one in update.finish):
                 raise error_of("too large for a proxy", reason="TOO_LARGE", code="invalid_argument")
             if faults:
                 raise faults.pop()
@@ -104,31 +116,16 @@ async def test_a_write_outlasts_faults_and_another_jobs_bad_step(
     monkeypatch.setattr(client._connection.wire, "unary", faulty)
     added = await client.enqueue_many(corvo.add(handler, name) for name in ("good", "bad", "good"))
     async with corvo.Worker(client, [handler]):
-        jobs = [await client.finished(one.id, timeout=60) for one in added]
-    assert ([(job.state, job.attempt) for job in jobs], faults) == (
-        [("completed", 1), ("dead", 1), ("completed", 1)],
-        [],
-    )
-
-
-async def test_a_child_with_an_unknown_limit_is_not_taken_for_a_lost_lease(client: corvo.Client, queue: str) -> None:
-    @corvo.job(queue, max_attempts=1)
-    async def handler(_: None, job: corvo.Job) -> None:
-        await job.call("child", "other", 1, flow=corvo.Flow(limits={"unknown": corvo.Use()}))
-
-    async with corvo.Worker(client, [handler]):
-        with pytest.raises(corvo.JobFailedError, match='step "child"'):
-            await client.call(handler, None, timeout=30)
+        jobs = [await stopped(client, one.id) for one in added]
+    assert ([job.state for job in jobs], faults) == (["completed", "parked", "completed"], [])
 
 
 @pytest.mark.parametrize("is_async", [True, False])
-@pytest.mark.parametrize(
-    ("reason", "state"), [("SHUTDOWN", "pending"), ("LEASE_LOST", "cancelled"), ("TIMEOUT", "retrying")]
-)
+@pytest.mark.parametrize("reason", ["SHUTDOWN", "LEASE_LOST", "TIMEOUT"])
 async def test_a_stopped_handler_gets_no_failure_of_its_step(
-    client: corvo.Client, queue: str, is_async: bool, reason: str, state: str
+    client: corvo.Client, queue: str, is_async: bool, reason: str
 ) -> None:
-    loop, started, stopped = asyncio.get_running_loop(), asyncio.Event(), asyncio.Queue()
+    loop, started, ends = asyncio.get_running_loop(), asyncio.Event(), asyncio.Queue()
 
     async def hang(job: Any) -> None:
         job.write("partial")
@@ -140,14 +137,14 @@ async def test_a_stopped_handler_gets_no_failure_of_its_step(
     async def handler(_: None, job: corvo.Job) -> None:
         try:
             await job.step("hang", lambda: hang(job))
-        except asyncio.CancelledError:
-            stopped.put_nowait(job.cancelled)
+        except corvo.Interrupted:
+            ends.put_nowait(job.cancelled)
 
     def blocking(_: None, job: corvo.SyncJob) -> None:
         try:
             job.step("hang", lambda: asyncio.run_coroutine_threadsafe(hang(job), loop).result())
         except corvo.Interrupted:
-            loop.call_soon_threadsafe(stopped.put_nowait, job.cancelled)
+            loop.call_soon_threadsafe(ends.put_nowait, job.cancelled)
 
     definition = corvo.job(queue)(handler if is_async else blocking)
     async with asyncio.timeout(60), corvo.Worker(client, [definition], shutdown_timeout=0) as worker:
@@ -156,37 +153,30 @@ async def test_a_stopped_handler_gets_no_failure_of_its_step(
         if reason == "SHUTDOWN":
             worker.stop()
         elif reason == "TIMEOUT":  # A real timer could fire before the step has started.
-            worker._jobs._expire(worker._jobs._held[added.id])
+            worker._jobs._ask_to_stop(worker._jobs._held[added.id], "TIMEOUT")
         else:
             await client.cancel(added.id, force=True)
-        assert await stopped.get() == reason
-    [step] = (await client.steps(added.id)).steps
-    assert ((await client.job(added.id)).state, step.error_reason) == (
-        state,
-        "INTERRUPTED" if reason == "TIMEOUT" else None,
-    )
+        assert await ends.get() == reason
     if reason != "LEASE_LOST":
+        assert [(one.state, one.failures) for one in (await client.steps(added.id)).steps] == [("open", 1)]
         assert "partial" in [one.text async for one in client.output(added.id, follow=False)]
 
 
-async def test_a_branch_gets_its_signal_while_another_step_is_running(client: corvo.Client, queue: str) -> None:
-    received = asyncio.Event()
+@pytest.mark.parametrize("definition", [handlers.groups_in_thread, handlers.groups_in_process])
+async def test_the_branches_of_a_def_handler_are_threads(client: corvo.Client, definition: Any) -> None:
+    async with asyncio.timeout(80), corvo.Worker(client, [definition]):
+        added = await client.enqueue(definition, None)
+        await anext(one async for one in client.output(added.id) if one.text == "streaming")
+        await client.signal(added.id, "stop")
+        job = await stopped(client, added.id)
+    assert (job.result, job.errors) == ([[2, 4, 6], True, True], [])
 
-    @corvo.job(queue)
-    async def handler(_: None, job: corvo.Job) -> None:
-        async def stream() -> None:
-            while len((await client.steps(job.id)).steps) < 2:
-                await asyncio.sleep(0.01)
-            await client.signal(job.id, "stop")
-            await received.wait()
 
-        async with asyncio.TaskGroup() as group:
-            group.create_task(job.step("stream", stream))
-            await job.wait_for("stop")
-            received.set()
-
-    async with corvo.Worker(client, [handler]):
-        await client.call(handler, None, timeout=60)
+@pytest.mark.parametrize("definition", [handlers.nested_in_thread, handlers.nested_in_process])
+async def test_a_mistake_in_a_def_handler_parks_the_job(client: corvo.Client, definition: Any) -> None:
+    async with corvo.Worker(client, [definition]):
+        job = await stopped(client, (await client.enqueue(definition, None)).id)
+    assert (job.state, job.errors[-1].error.partition(":")[0]) == ("parked", "OVERLAPPING_CALLS")
 
 
 async def test_a_job_is_suspended_although_its_handler_catches_everything(client: corvo.Client, queue: str) -> None:
@@ -209,7 +199,7 @@ async def test_a_job_is_suspended_although_its_handler_catches_everything(client
             await asyncio.wait_for(suspended.wait(), 10)
         finally:
             suspended.set()
-    assert (await client.job(added.id)).state == "scheduled"
+    assert (await client.job(added.id)).state == "waiting"
 
 
 async def test_a_stopping_worker_releases_a_job_whose_steps_run_in_a_process(client: corvo.Client) -> None:
@@ -220,27 +210,6 @@ async def test_a_stopping_worker_releases_a_job_whose_steps_run_in_a_process(cli
         async for _ in client.output(added.id):
             break
     assert events == ["started", "released"]
-
-
-async def test_parallel_steps_report_each_handled_failure_once(
-    client: corvo.Client, queue: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    unary, handled = client._connection.wire.unary, []
-
-    def watched(path: str, request: Any, *rest: Any) -> Any:
-        if isinstance(request, step_pb2.WriteStepsRequest):
-            handled.extend(step.name for step in request.updates[0].steps if step.handled)
-        return unary(path, request, *rest)
-
-    @corvo.job(queue)
-    async def handler(_: None, job: corvo.Job) -> None:
-        await asyncio.gather(*(job.step(name, lambda: corvo.Discard()) for name in "abc"), return_exceptions=True)
-        await asyncio.gather(*(job.step(f"undo-{name}", lambda: 1) for name in "abc"))
-
-    monkeypatch.setattr(client._connection.wire, "unary", watched)
-    async with corvo.Worker(client, [handler]):
-        await client.call(handler, None, timeout=60)
-    assert sorted(handled) == ["a", "b", "c"]
 
 
 @pytest.mark.parametrize("definition", [handlers.stuck_step_in_thread, handlers.stuck_step_in_process])
@@ -260,44 +229,24 @@ async def test_a_process_writes_its_text_once(client: corvo.Client) -> None:
     assert ("".join(one.text for one in entries), sum(one.reset for one in entries)) == ("ABC", 1)
 
 
-async def test_a_job_that_has_to_wait_for_its_children_counts_as_suspended(client: corvo.Client, queue: str) -> None:
-    @corvo.job(queue)
-    async def handler(_: None, job: corvo.Job) -> None:
-        await job.start("flight", f"{queue}-child", 1, uncancellable=True)
-        await client.cancel(job.id)
-        with suppress(corvo.JobCancelled):
-            await job.sleep("hold", 3600)
-        await job.step("undo", lambda: None)
-
-    events: asyncio.Queue[str] = asyncio.Queue()
-    async with asyncio.timeout(80), corvo.Worker(client, [handler], on_event=lambda one: events.put_nowait(one.type)):
-        await client.enqueue(handler, None)
-        assert [await events.get(), await events.get()] == ["started", "suspended"]
-    assert events.empty()
-
-
 @pytest.mark.parametrize(
     "definition", [handlers.undo_in_thread, handlers.undo_in_process, handlers.async_undo_in_process]
 )
-async def test_every_kind_of_handler_rolls_back(
-    client: corvo.Client, definition: Any, caplog: pytest.LogCaptureFixture
-) -> None:
-    async with asyncio.timeout(80), corvo.Worker(client, [definition]):
-        added = await client.enqueue(definition, None)
-        entries = [(one.step, one.text or one.state) async for one in client.output(added.id)]
-    assert entries == [("charge~undo", "refunded 5"), (None, "dead")]
-    assert "ROLLED_BACK" not in caplog.text
+async def test_every_kind_of_handler_rolls_back(client: corvo.Client, definition: Any) -> None:
+    async with corvo.Worker(client, [definition, handlers.refund]):
+        job = await stopped(client, (await client.enqueue(definition, None)).id)
+    assert (job.state, job.errors[-1].error) == ("dead", 'step "prepare/stock/reserve" failed: sold out')
+    [undo] = (await client.steps(job.id)).steps[0].undos
+    assert (await client.job(undo.job_id)).result == ["order-7", "charge", 5]
 
 
-@pytest.mark.parametrize("call", ["step", "usage", "commit"])
+@pytest.mark.parametrize("call", ["usage", "commit"])
 async def test_the_log_names_the_budget_that_holds_a_job(
     client: corvo.Client, queue: str, caplog: pytest.LogCaptureFixture, call: str
 ) -> None:
     @corvo.job(queue)
     async def costly(_: None, job: corvo.Job) -> None:
-        if call == "step":
-            await job.step("ask", lambda: None, reserve_usd=2)
-        elif call == "usage":
+        if call == "usage":
             await job.usage(corvo.Usage(cost_usd=2))
         else:
             await job.commit(usage=corvo.Usage(cost_usd=2), keep=True)
@@ -306,4 +255,4 @@ async def test_the_log_names_the_budget_that_holds_a_job(
     async with corvo.Worker(client, [costly]):
         added = await client.enqueue(costly, None)
         await until(lambda: added.id in caplog.text)
-    assert (f'per-job budget for queue "{queue}"' if call == "step" else "per-job budget exceeded") in caplog.text
+    assert "per-job budget exceeded" in caplog.text

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+import corvo
 from corvo._worker.worker_options import WorkerEvent
 
 
@@ -23,6 +24,14 @@ class Events(list[WorkerEvent]):
             if event.job:
                 types.setdefault((event.job.id, event.job.fence), []).append(event.type)
         return list(types.values())
+
+
+async def stopped(client: corvo.Client, job_id: str) -> corvo.JobInfo:
+    """Waits until a job has finished or is parked."""
+    async with asyncio.timeout(60):
+        while (job := await client.job(job_id)).state not in ("completed", "dead", "cancelled", "parked"):
+            await asyncio.sleep(0.02)
+    return job
 
 
 async def until(condition, seconds: float = 60) -> None:

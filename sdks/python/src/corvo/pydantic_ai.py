@@ -4,6 +4,10 @@ agent = Agent(model, tools=[lookup, refund], capabilities=[CorvoDurability(reser
 
 Pydantic AI decides which operations have to be recorded, and converts their results to JSON. This module names their
 steps, reports their cost, and turns requests for approval into questions.
+
+A job makes one call at a time, so Pydantic AI is told that every tool is sequential. To let the tools of a turn overlap
+anyway, `wrap_tool_execute` puts each call off by asking for approval. `handle_deferred_tool_calls` then gets the whole
+list and runs it as one group, and Pydantic AI's second pass collects the results.
 """
 
 from __future__ import annotations
@@ -19,11 +23,11 @@ from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
+from functools import partial
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
-from pydantic_ai import durable_exec as durable, exceptions as errors, messages
-from pydantic_ai.capabilities import ModelFallback, WrapModelRequestHandler, WrapRunHandler, WrapToolExecuteHandler
+from pydantic_ai import CallToolsNode, capabilities, durable_exec as durable, exceptions as errors, messages
 from pydantic_ai.messages import ModelResponse, ToolCallPart
 from pydantic_ai.models import Model
 from pydantic_ai.run import AgentRunResult
@@ -37,8 +41,8 @@ __all__ = ["CorvoDurability"]
 
 _T = TypeVar("_T")
 _log = logging.getLogger("corvo")
-_NAME_BYTES_MAX = 200
-"""This leaves room for a job's ID in the step's key, because many services accept keys of only 255 bytes."""
+_NAME_BYTES_MAX = 80
+"""A full name has up to three parts, and many services accept keys of only 255 bytes."""
 _QUESTION_BYTES_MAX = 4096
 _SNOOZE_S_MAX = 3600
 _ROUNDING_USD = 1e-9
@@ -46,51 +50,39 @@ _ROUNDING_USD = 1e-9
 
 @dataclass
 class _Run:
-    """Names the steps of one run of an agent. A job has one more of these, as the parent of its runs.
-
-    A step in which agents run also has one, which names their tool calls.
+    """Names the steps of one run of an agent, or of one tool call in a group. A job or a step is the parent of its runs.
 
     Attributes:
         model_calls: The number of the latest model call.
-        calls: The tool calls in the recorded response to the latest model call.
         uses: How often each name was used, for a step or for a run that this one has started.
-        running: The names of the runs that this one has started and that have not finished.
+        sequential: The tools that the application has declared sequential.
+        grouped: The IDs of this turn's calls that have yet to be put off for its group.
+        kept: What runs each of those calls, or returns its result once the group has run it.
         approved: The arguments that were approved for each call ID, or None after a rejection.
+        turn: Makes operations wait for each other that Pydantic AI starts together, such as listing tools.
         used_usd: For a step, what the agents inside it have spent, or have reserved for running calls.
     """
 
     job: corvo.Job[Any, Any] | None = None
     prefix: str = ""
     model_calls: int = 0
-    calls: list[ToolCallPart] = field(default_factory=list)
+    is_in_group: bool = False
     uses: Counter[str] = field(default_factory=Counter)
-    running: set[str] = field(default_factory=set)
+    sequential: set[str] = field(default_factory=set)
+    grouped: set[str] = field(default_factory=set)
+    kept: dict[str, Callable[[], Awaitable[Any]]] = field(default_factory=dict)
     approved: dict[str, Any] = field(default_factory=dict)
+    turn: asyncio.Lock = field(default_factory=asyncio.Lock)
     used_usd: float = 0
 
-    def name(self, base: str, *, take: bool = True) -> str:
+    def name(self, base: str) -> str:
         """Returns the next step name for a base name. Repeated names get `#2`, `#3` and so on."""
-        number = self.uses[base] + 1
-        self.uses[base] += take
-        return _shortened(self.prefix + base + (f"#{number}" if number > 1 else ""), _NAME_BYTES_MAX)
+        self.uses[base] += 1
+        return _shortened(self.prefix + base + (f"#{self.uses[base]}" if self.uses[base] > 1 else ""), _NAME_BYTES_MAX)
 
     def label(self, tool: str, call_id: str) -> str:
-        """Identifies a call by its turn and ID. The tool has the model's name for it, which no toolset can change."""
-        recorded = [call.tool_name for call in self.calls if call.tool_call_id == call_id]
-        return f"{self.model_calls}:{recorded[0] if len(recorded) == 1 else tool}:{call_id}"
-
-    def unreached(self, base: str) -> str | None:
-        """Returns the next step name for a base name if it has a record that this replay has not reached yet."""
-        name = self.name(base, take=False)
-        return name if self.job and _has_step(self.job, name) else None
-
-    def end_turn(self) -> None:
-        """Fails if this replay has skipped a recorded call or question, which the model would then ask for again."""
-        for call in self.calls:
-            label = self.label(call.tool_name, call.tool_call_id)
-            if name := self.unreached(f"tool:{label}") or self.unreached(f"approval:{label}"):
-                raise _skipped(name)
-        self.calls, self.approved = [], {}
+        """Identifies a tool call. In a group, the branch already names its turn and its ID."""
+        return tool if self.is_in_group else f"{self.model_calls}:{tool}:{call_id}"
 
 
 _roots: WeakKeyDictionary[corvo.Job[Any, Any] | corvo.StepRun, _Run] = WeakKeyDictionary()
@@ -106,8 +98,8 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
     A tool that requires approval asks a person, and the job occupies no worker meanwhile. Inside a step, the agent is
     not recorded, but its usage is added to that step. Outside of a job, the capability does nothing.
 
-    Runs that overlap in one job need distinct names: `agent.run(..., metadata={"corvo_run": "NAME"})`. A tool's
-    `metadata={"corvo": {...}}` has options for its `job.step`, such as `timeout` and `reserve_usd`.
+    Runs that overlap in one job need their own branches of `job.all` or `job.map`. A tool's
+    `metadata={"corvo": {...}}` has options for its `job.step`, such as `timeout` and `undo`.
 
     Args:
         reserve_usd: The most that one model call can cost, in US dollars. It is reserved in the job's budgets before
@@ -125,7 +117,7 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         durable_unit_noun="step",
         durable_container_noun="job",
         codec=durable.JSON_CODEC,
-        serialization_failure=lambda error: corvo.Discard(f"its result cannot be stored as JSON: {error}"),
+        serialization_failure=lambda error: TypeError(f"it cannot be stored as JSON: {error}"),
         toolset_lifecycles={"function": "enter-always", "mcp": "enter-in-durable-unit", "dynamic": "enter-never"},
         unsupported_runtime_toolset_kinds=frozenset({"function", "mcp", "dynamic"}),
         tool_config_key="corvo",
@@ -157,52 +149,45 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
     def get_durable_operation_backend(self) -> durable.DurableOperationBackend[Any]:
         return _Backend(self)
 
-    async def wrap_run(self, ctx: RunContext[Any], *, handler: WrapRunHandler) -> AgentRunResult[Any]:
+    async def wrap_run(self, ctx: RunContext[Any], *, handler: capabilities.WrapRunHandler) -> AgentRunResult[Any]:
         if not self.in_durable_context:
             with _inside(_running_step()):
                 return await handler()
         job = corvo.current_job()
         if not isinstance(job, corvo.Job):
-            raise corvo.Discard("A durable agent needs an `async def` handler that awaits `agent.run`.")
-        if any(isinstance(one, ModelFallback) for one in ctx.capabilities.values()):
-            raise corvo.Discard("ModelFallback does not see the errors of a step. Use a FallbackModel instead.")
+            raise errors.UserError("A durable agent needs an `async def` handler that awaits `agent.run`.")
+        if any(isinstance(one, capabilities.ModelFallback) for one in ctx.capabilities.values()):
+            raise errors.UserError("ModelFallback does not see the errors of a step. Use a FallbackModel instead.")
         parent = _current_run.get(None)
         if not parent or parent.job is not job:
             parent = _roots.setdefault(job, _Run())
-        name = str((ctx.metadata or {}).get("corvo_run", ""))
-        if name in parent.running:
-            remedy = 'Give each its own name: agent.run(..., metadata={"corvo_run": "NAME"}).'
-            raise corvo.Discard(f"Two agent runs overlap in this job, and both have the name {name!r}. {remedy}")
-        label = parent.name(name or "run")
-        is_first = not name and label == "run"
-        token = _current_run.set(run := _Run(job, "" if is_first and not parent.job else f"{label}:"))
-        # A history can end with calls that have no results yet, which the run then starts with.
-        run.calls = next((one.tool_calls for one in reversed(ctx.messages) if isinstance(one, ModelResponse)), [])
-        parent.running.add(name)
+        label = parent.name("run")
+        token = _current_run.set(_Run(job, "" if label == "run" and not parent.job else f"{label}:"))
         try:
-            result = await super().wrap_run(ctx, handler=handler)
-            run.end_turn()
-            return result
+            return await super().wrap_run(ctx, handler=handler)
         finally:
-            parent.running.discard(name)
             _current_run.reset(token)
 
     async def durable_sleep(self, seconds: float) -> None:
         await _job().sleep(_current_run.get().name("sleep"), seconds)
 
     async def wrap_model_request(
-        self, ctx: RunContext[Any], *, request_context: Any, handler: WrapModelRequestHandler
+        self, ctx: RunContext[Any], *, request_context: Any, handler: capabilities.WrapModelRequestHandler
     ) -> ModelResponse:
         if self.in_durable_context and ctx.tool_manager:
             ctx.tool_manager.toolset.visit_and_replace(_require_recording)
         step = _running_step()
-        if self._reserve_usd and step and not step._reserve_usd:
+        if self._reserve_usd and step and not step._function.reserve_usd:
             remedy = 'Give that step its own reserve_usd. For a tool, that is metadata={"corvo": {"reserve_usd": 1}}.'
-            raise corvo.Discard(f'An agent inside the step "{step.name}" cannot reserve money by itself. {remedy}')
+            raise errors.UserError(f'An agent inside the step "{step.name}" cannot reserve money by itself. {remedy}')
         outer = _roots.setdefault(step, _Run()) if step else _Run()
         needed_usd = max(self._reserve_usd, 2 * _ROUNDING_USD)  # A call without a reservation needs something too.
-        if step and step._reserve_usd and outer.used_usd + needed_usd > step._reserve_usd + _ROUNDING_USD:
-            problem = f'The agents inside the step "{step.name}" have used up its ${step._reserve_usd:g}.'
+        if (
+            step
+            and step._function.reserve_usd
+            and outer.used_usd + needed_usd > step._function.reserve_usd + _ROUNDING_USD
+        ):
+            problem = f'The agents inside the step "{step.name}" have used up its ${step._function.reserve_usd:g}.'
             raise corvo.Discard(f"{problem} Raise that step's reserve_usd.")
         outer.used_usd += self._reserve_usd
         try:
@@ -229,29 +214,72 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
             _roots.setdefault(step, _Run()).used_usd += self._report_usage(step, response)
         return response
 
+    async def prepare_tools(self, ctx: RunContext[Any], tool_defs: list[ToolDefinition]) -> list[ToolDefinition]:
+        if self.in_durable_context:
+            _current_run.get().sequential = {one.name for one in tool_defs if one.sequential}
+        return await self.prepare_output_tools(ctx, tool_defs)
+
+    async def prepare_output_tools(self, ctx: RunContext[Any], tool_defs: list[ToolDefinition]) -> list[ToolDefinition]:
+        return [replace(one, sequential=True) for one in tool_defs] if self.in_durable_context else tool_defs
+
+    async def before_node_run(self, ctx: RunContext[Any], *, node: Any) -> Any:
+        tools = ctx.tool_manager
+        if self.in_durable_context and isinstance(node, CallToolsNode) and tools and tools.tools is not None:
+            run, calls = _current_run.get(), node.model_response.tool_calls
+            ids = {call.tool_call_id for call in calls}
+            kinds = {tool.kind for call in calls if (tool := tools.get_tool_def(call.tool_name))}
+            is_ordered = tools.get_parallel_execution_mode() == "sequential" or any(
+                call.tool_name in run.sequential for call in calls
+            )
+            # After an output, Pydantic AI drops the calls that were put off. Another handler would get them first.
+            has_handler = any(
+                isinstance(one, capabilities.HandleDeferredToolCalls) for one in ctx.capabilities.values()
+            )
+            is_group = len(ids) == len(calls) > 1 and not (is_ordered or has_handler or "output" in kinds)
+            run.grouped = ids if is_group else set()
+        return await super().before_node_run(ctx, node=node)
+
     async def handle_deferred_tool_calls(
         self, ctx: RunContext[Any], *, requests: DeferredToolRequests
     ) -> DeferredToolResults | None:
         if not (requests.approvals and self.in_durable_context):
             return None
         run = _current_run.get()
+        run.grouped = set()
 
-        async def ask(call: ToolCallPart) -> bool | ToolDenied:
-            arguments = requests.validated_args[call.tool_call_id]
-            label = run.label(call.tool_name, call.tool_call_id)
-            base = f"approval:{label}"
-            # If the tool itself has asked, the question gets `#2`, so that a replay first reaches the tool's step.
-            run.uses[base] = max(run.uses[base], run.uses[f"tool:{label}"])
-            name = run.name(base)
-            answer = await _job().approval(name, _question(call.tool_name, arguments), timeout=self._approval_timeout)
-            run.approved[call.tool_call_id] = arguments if answer else None
-            if answer.timed_out:
-                return ToolDenied("Nobody approved this call in time.")
-            return answer.approved or ToolDenied(f"A reviewer denied this call. {answer.note or ''}".strip())
+        async def branch(call: ToolCallPart, job: corvo.Job[Any, Any]) -> bool | ToolDenied:
+            _current_run.set(_Run(job, is_in_group=True, approved=run.approved))
+            if execute := run.kept.pop(call.tool_call_id, None):
+                try:
+                    run.kept[call.tool_call_id] = partial(_replay, await execute(), None)
+                    return True
+                except errors.ApprovalRequired:
+                    pass  # The tool or its toolset wants a real approval.
+                except (corvo.StepFailed, corvo.Outcome):
+                    raise
+                except Exception as error:  # noqa: BLE001 - Pydantic AI handles it in its second pass
+                    run.kept[call.tool_call_id] = partial(_replay, None, error)
+                    return True
+            return await self._ask(job, call, requests.validated_args[call.tool_call_id])
 
-        answers = await asyncio.gather(*map(ask, requests.approvals))
+        branches = {
+            _shortened(call.tool_call_id, _NAME_BYTES_MAX): partial(branch, call) for call in requests.approvals
+        }
+        answers = await _job().all(run.name(f"tools:{run.model_calls}"), branches)
         ids = [call.tool_call_id for call in requests.approvals]
-        return requests.build_results(approvals=dict(zip(ids, answers, strict=True)))
+        return requests.build_results(approvals=dict(zip(ids, answers.values(), strict=True)))
+
+    async def _ask(self, job: corvo.Job[Any, Any], call: ToolCallPart, arguments: Any) -> bool | ToolDenied:
+        run, question = _current_run.get(), _question(call.tool_name, arguments)
+        run.approved[call.tool_call_id] = None
+        try:
+            await job.approval(run.name(f"approval:{call.tool_name}"), question, timeout=self._approval_timeout)
+        except corvo.StepFailed as refusal:
+            if refusal.reason == "timed_out":
+                return ToolDenied("Nobody approved this call in time.")
+            return ToolDenied(f"A reviewer denied this call. {refusal.note or ''}".strip())
+        run.approved[call.tool_call_id] = arguments
+        return True
 
     async def wrap_tool_execute(
         self,
@@ -260,26 +288,29 @@ class CorvoDurability(durable.BaseDurabilityCapability[Any]):
         call: ToolCallPart,
         tool_def: ToolDefinition,
         args: dict[str, Any],
-        handler: WrapToolExecuteHandler,
+        handler: capabilities.WrapToolExecuteHandler,
     ) -> Any:
-        with ExitStack() as stack:
-            stack.callback(_is_in_tool.reset, _is_in_tool.set(True))
-            if step := _running_step():  # The whole agent runs inside a step, but each call needs its own key.
-                name = _roots.setdefault(step, _Run()).name(f"{ctx.run_step}:{call.tool_name}:{call.tool_call_id}")
-                stack.enter_context(step._with_subkey(hashlib.sha256(name.encode()).hexdigest()[:16]))
-            return await super().wrap_tool_execute(ctx, call=call, tool_def=tool_def, args=args, handler=handler)
+        async def execute() -> Any:
+            with ExitStack() as stack:
+                stack.callback(_is_in_tool.reset, _is_in_tool.set(True))
+                if step := _running_step():  # The whole agent runs inside a step, but each call needs its own key.
+                    name = _roots.setdefault(step, _Run()).name(f"{ctx.run_step}:{call.tool_name}:{call.tool_call_id}")
+                    stack.enter_context(step._with_subkey(hashlib.sha256(name.encode()).hexdigest()[:16]))
+                return await handler(args)
+
+        if not self.in_durable_context:
+            return await execute()
+        run = _current_run.get()
+        if call.tool_call_id in run.grouped and not ctx.tool_call_approved:
+            run.grouped.remove(call.tool_call_id)
+            run.kept[call.tool_call_id] = execute
+            raise errors.ApprovalRequired
+        return await run.kept.pop(call.tool_call_id, execute)()
 
     async def before_tool_execute(
         self, ctx: RunContext[Any], *, call: ToolCallPart, tool_def: ToolDefinition, args: dict[str, Any]
     ) -> dict[str, Any]:
         if self.in_durable_context:  # A tool with `durable=False` gets no other check.
-            run = _current_run.get()
-            label = run.label(call.tool_name, call.tool_call_id)
-            if run.unreached(f"approval:{label}"):
-                raise errors.ApprovalRequired  # A question stays in force even if the tool no longer needs approval.
-            is_durable = (tool_def.metadata or {}).get("corvo", tool_def.durable) is not False
-            if not is_durable and (name := run.unreached(f"tool:{label}")):
-                raise _skipped(name)
             _require_approved_arguments(call.tool_name, call.tool_call_id, args)
         return args
 
@@ -357,12 +388,11 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
             return None
         if _running_step():
             return await self._operation.handler(params)
-        job, run = _job(), _current_run.get()
+        run = _current_run.get()
         options: dict[str, Any] = {}
         is_paid = isinstance(kind, (durable.ModelRequestId, durable.ModelCompactMessagesId))
         if is_paid:
-            run.end_turn()
-            run.model_calls += 1
+            run.model_calls, run.approved, run.kept = run.model_calls + 1, {}, {}
             base, options = f"model:{run.model_calls}", {"reserve_usd": self._owner._reserve_usd}
         elif isinstance(kind, durable.ToolsetCallToolId):
             base, options = f"tool:{run.label(params.name, params.ctx.tool_call_id)}", config or {}
@@ -374,8 +404,6 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
             base = f"{what}:{run.model_calls}"
 
         async def function(step: corvo.StepRun) -> Any:
-            if isinstance(kind, durable.ToolsetCallToolId):
-                _reject_late_call(run, step)
             with durable.durable_unit_scope(), _inside(step):
                 result = await _with_outcomes(step, self._operation.handler(params), is_paid)
             if isinstance(kind, durable.ModelRequestId) and kind.streaming:
@@ -383,24 +411,19 @@ class _Operation(durable.BoundDurableOperation[Any, Any, Any]):
                 step.write("")  # A response without text must still replace the text of a failed attempt.
             if is_paid:  # A stream that has ended early is charged its reservation instead.
                 self._owner._report_usage(step, getattr(result, "response", result))
-            return self._operation.result_codec.dump(result)
+            try:
+                return self._operation.result_codec.dump(result)
+            except (TypeError, ValueError) as error:
+                return error  # This cannot be stored either, so it parks the job, where raising would repeat the call.
 
-        try:
-            stored = await job.step(run.name(base), function, **options)
-        except corvo.StepFailed as error:
-            if error.reason != "TOO_LARGE":
-                raise
-            advice = "Store large data elsewhere and return a reference, or raise the server's --max-payload-size."
-            raise corvo.StepFailed(error.step, f"{error.error}. {advice}", error.reason, key=error.key) from None
-        result = self._operation.result_codec.load(stored)
-        if is_paid:
-            run.calls = getattr(result, "response", result).tool_calls
-        return result
+        async with run.turn:
+            return self._operation.result_codec.load(await _job().step(run.name(base), function, **options))
 
 
-def _has_step(job: corvo.Job[Any, Any], name: str) -> bool:
-    """Whether the job has a record of this step, finished or not. The answer can differ in a replay."""
-    return job._context.start().has_step(name)
+async def _replay(result: Any, error: Exception | None) -> Any:
+    if error is not None:
+        raise error
+    return result
 
 
 def _job() -> corvo.Job[Any, Any]:
@@ -429,47 +452,25 @@ def _running_step() -> corvo.StepRun | None:
     return step
 
 
-def _skipped(step: str) -> errors.UserError:
-    return errors.UserError(
-        f'STEP_CHANGED: step "{step}" is recorded, but this replay has skipped it. Its tool may have been renamed, '
-        "removed, hidden by `prepare` or given `durable=False`, or may no longer accept the call's arguments. "
-        "Restore the earlier tool until this job has finished."
-    )
-
-
 def _require_approved_arguments(tool: str, call_id: str, arguments: Mapping[str, Any]) -> None:
     approved = _current_run.get().approved
     if call_id in approved and approved[call_id] != to_jsonable_python(
         arguments, bytes_mode="base64", serialize_unknown=True
     ):
         cause = "A hook, a validator or a toolset has changed them, so move that change into the tool."
-        raise corvo.Discard(f'The arguments of the tool "{tool}" are not the approved ones. {cause}')
-
-
-def _reject_late_call(run: _Run, step: corvo.StepRun) -> None:
-    """Keeps a deploy from running a call that the earlier code had refused, for example for invalid arguments."""
-    is_repeated_on_purpose = "." in step.key.split("/")[1]
-    if _has_step(_job(), run.name(f"model:{run.model_calls + 1}", take=False)) and not is_repeated_on_purpose:
-        raise errors.UserError(
-            f'STEP_CHANGED: step "{step.name}" is a tool call that did not run before, and the model has already '
-            "continued without it. Restore the earlier tools until this job has finished."
-        )
+        raise errors.UserError(f'The arguments of the tool "{tool}" are not the approved ones. {cause}')
 
 
 async def _with_outcomes(step: corvo.StepRun, work: Awaitable[_T], is_model: bool) -> _T:
-    """Awaits an operation, and chooses the outcome of an error that needs no ordinary retry."""
+    """Awaits an operation, and snoozes its step after a 429. No error discards, since a wrong key must undo nothing."""
     try:
         return await work
     except Exception as error:
-        causes = _causes(error)
-        rejections = [one for one in causes if isinstance(one, errors.ModelHTTPError) and not one.in_stream]
+        rejections = [one for one in _causes(error) if isinstance(one, errors.ModelHTTPError) and not one.in_stream]
         if is_model and _is_free(error):
             step.usage(corvo.Usage())
         if waits := [one.retry_after for one in rejections if one.status_code == 429 and one.retry_after is not None]:
-            reason = f'step "{step.name}" is rate limited by its provider'
-            raise corvo.Snooze(min(max(min(waits), 1), _SNOOZE_S_MAX), reason=reason) from error
-        if all(durable.is_non_retryable(one) or isinstance(one, errors.ModelRequestRejectedError) for one in causes):
-            raise corvo.Discard from error
+            raise corvo.Snooze(min(max(min(waits), 1), _SNOOZE_S_MAX)) from error
         raise
 
 
@@ -523,7 +524,7 @@ def _require_recording(toolset: AbstractToolset[Any]) -> AbstractToolset[Any]:
         remedy = 'Wrap it: DynamicToolset(lambda ctx: toolset, id="NAME").'
         if isinstance(toolset, (FunctionToolset, DynamicToolset)):
             remedy = "Give it a unique id, or return it from the capability's get_toolset."
-        raise corvo.Discard(f"The calls of {toolset.label} cannot be recorded as steps. {remedy}")
+        raise errors.UserError(f"The calls of {toolset.label} cannot be recorded as steps. {remedy}")
     return toolset
 
 

@@ -253,6 +253,8 @@ def _value_problem(value: object) -> str:
 def _type_problem(error: Exception, value: object) -> str:
     if not isinstance(error, _Unserializable) or value is not error.args[0]:
         return ""
+    if isinstance(value, Exception):
+        return f"is an exception: {value}"
     return f"has the type {type(value).__name__}, which JSON lacks. Convert it, or declare its type in the job."
 
 
