@@ -27,5 +27,5 @@ def refund(usd: int) -> str:
 
 
 @corvo.job("support")
-async def answer(question: str, job: corvo.Job) -> str:
+async def answer(question: str) -> str:
     return (await agent.run(question)).output

@@ -27,6 +27,7 @@ async def page():
 @app.post("/questions")
 async def ask(request: Request):
     client: corvo.Client = request.state.corvo
-    added = await client.enqueue("support", (await request.body()).decode())
+    # Each model call and each tool call gets this many attempts, which outlast a short outage of the provider.
+    added = await client.enqueue("support", (await request.body()).decode(), max_attempts=10)
     access = await client.create_job_token(added.id, ttl=24 * 3600)
     return {"id": added.id, "output": f"{CORVO_URL}/api/v1/jobs/{added.id}/output?token={access.token}"}

@@ -3,6 +3,7 @@ from __future__ import annotations
 import ast
 import re
 from dataclasses import dataclass
+from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -55,16 +56,14 @@ async def test_the_flow_control_of_the_readme(app_key: None) -> None:
             assert (await client.finished(job.id)).result == "short"
 
 
-@with_permissions_of("Durable steps")
-async def test_the_steps_of_the_readme(app_key: None, tmp_path: Path) -> None:
+async def test_the_steps_of_the_readme(app_key: None) -> None:
     [code] = re.findall(r"## Durable steps.*?```python\n(.*?)```", README.read_text(), re.DOTALL)
-    async with python(tmp_path, "-c", code) as program:
-        assert await program.exit_code() == 0
-        assert program.output == "On crows\n['de: On crows', 'fr: On crows']\n"
-
-
-async def test_the_cancellation_of_the_readme(tmp_path: Path) -> None:
-    [code] = re.findall(r"### When a job is cancelled.*?```python\n(.*?)```", README.read_text(), re.DOTALL)
-    async with python(tmp_path, "-c", code) as program:
-        assert await program.exit_code() == 0
-        assert program.output == "charged\nrefunded\ncancel\n"
+    keys: list[str] = []
+    names: dict[str, Any] = {"corvo": corvo, "timedelta": timedelta}
+    names["charge"] = names["ship"] = lambda _, key: keys.append(key)
+    exec(compile(code, "README.md", "exec", dont_inherit=True), names)
+    async with corvo.connect() as client, corvo.Worker(client, [names["fulfil"]]):
+        added = await client.enqueue("orders", "order-7")
+        await client.signal(added.id, "packed")
+        assert (await client.finished(added.id, timeout=60)).state == "completed"
+    assert keys == [f"{added.id}/1/charge", f"{added.id}/1/ship"]

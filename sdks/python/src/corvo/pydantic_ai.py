@@ -50,7 +50,7 @@ _ROUNDING_USD = 1e-9
 
 @dataclass
 class _Run:
-    """Names the steps of one run of an agent, or of one tool call in a group. A job or a step is the parent of its runs.
+    """Names the steps of one run of an agent, or of one tool call in a group. A job or a step has one for its runs.
 
     Attributes:
         model_calls: The number of the latest model call.
